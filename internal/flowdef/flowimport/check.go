@@ -51,7 +51,7 @@ func (w *workspace) check() (problems Problems, files int) {
 			problems = append(problems, w.convert(w.parseFlow(f), objectName(stem(f.name))).Problems...)
 		}
 	}
-	return append(problems, unreached...), files
+	return slices.Concat(problems, unreached, w.unappliedOverrides()), files
 }
 
 // addFileFaults reports the errors in a file. Unsupported features are only warnings here.

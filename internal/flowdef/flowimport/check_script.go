@@ -3,6 +3,8 @@ package flowimport
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -18,8 +20,9 @@ import (
 // scriptChecker collects the flows and ESQL that an MQSC script defines. Other commands are checked for syntax only.
 type scriptChecker struct {
 	*workspace
-	flows   map[string]*scriptFlow
-	sources map[string]*file
+	flows    map[string]*scriptFlow
+	sources  map[string]*file
+	programs []*esql.Program // keeps their code in the compiler for the next flow
 }
 
 type scriptFlow struct {
@@ -30,7 +33,7 @@ type scriptFlow struct {
 
 // checkScripts checks scripts as if they ran one after another.
 func checkScripts(paths []string) (Problems, error) {
-	s := &scriptChecker{newWorkspace(), map[string]*scriptFlow{}, map[string]*file{}}
+	s := &scriptChecker{newWorkspace(), map[string]*scriptFlow{}, map[string]*file{}, nil}
 	for _, path := range paths {
 		if err := s.readScript(path); err != nil {
 			return nil, err
@@ -46,12 +49,17 @@ func (s *scriptChecker) readScript(path string) error {
 		return err
 	}
 	reader := mqsc.NewReader(strings.NewReader(string(data)), nil)
-	for line, err := reader.Next(); err == nil; line, err = reader.Next() {
+	for {
+		line, err := reader.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
 		for _, source := range line.Commands {
 			s.command(path, source)
 		}
 	}
-	return nil
 }
 
 // checkDefinitions ends a script. Its ESQL stays defined for the next one.
@@ -137,14 +145,16 @@ func (s *scriptChecker) definePart(at Position, c *attr.Command, attrs propertie
 }
 
 func (s *scriptChecker) validate(f *scriptFlow) {
-	var files []*file
+	var files []*esql.File
 	for _, name := range slices.Sorted(maps.Keys(s.sources)) {
 		if slices.ContainsFunc(f.patterns, func(pattern string) bool {
 			prefix, generic := strings.CutSuffix(pattern, "*")
 			return name == pattern || generic && strings.HasPrefix(name, prefix)
 		}) {
-			files = append(files, s.sources[name])
+			files = append(files, s.sources[name].source(&s.compiler, name+" "+s.sources[name].text))
 		}
 	}
-	s.problems.addFindings(f.Validate(graph.Options{FindModule: linkFiles(files).Find, Compat: true}), f.positions)
+	program := s.compiler.Link(files)
+	s.programs = append(s.programs, program)
+	s.problems.addFindings(f.Validate(graph.Options{FindModule: program.Find, Compat: true}), f.positions)
 }

@@ -35,7 +35,7 @@ type Flow struct {
 func (w *workspace) convert(source *flowFile, name string) *Flow {
 	f := &Flow{Graph: graph.Graph{Name: name}, workspace: w, source: source, esqlFiles: map[string]bool{}, externals: map[string]bool{}}
 	x := &inliner{workspace: w, top: source, problems: &f.Problems}
-	if x.inline(&instance{flow: source}, nil) == nil {
+	if !x.inline(&instance{flow: source}, nil) {
 		return f
 	}
 	names, positions := namer{}, map[string]Position{"": source.start()}
@@ -43,6 +43,9 @@ func (w *workspace) convert(source *flowFile, name string) *Flow {
 		n.name = names.name(n.label)
 		positions[n.name] = n.Position
 		f.addNode(n)
+	}
+	for _, n := range x.subflows {
+		f.checkSubflowProperties(n)
 	}
 	f.addWires(x.wires(), names)
 	f.applyFlowProperties()
@@ -56,7 +59,7 @@ func (w *workspace) convert(source *flowFile, name string) *Flow {
 
 func (p *Problems) addFindings(findings graph.Findings, positions map[string]Position) {
 	for _, x := range findings {
-		*p = append(*p, Problem{cmp.Or(positions[x.Node], positions[""]), x.Severity != graph.Error, x.String()})
+		*p = append(*p, Problem{cmp.Or(positions[x.Node], positions[""]), x.Severity != graph.Error, x.String(), invalidFlow})
 	}
 }
 
@@ -84,7 +87,7 @@ func (f *Flow) addNode(n *flatNode) {
 		if shown := paletteNames[kind]; shown != "" {
 			kind = shown + " (" + kind + ")"
 		}
-		f.Problems.errorf(n.Position, "node %q: %s nodes are not supported", n.label, kind)
+		f.Problems.blockf(n.Position, kind+" nodes", "node %q: %s nodes are not supported", n.label, kind)
 		return
 	}
 	f.translateHeaders(n, node.Attrs)
@@ -103,10 +106,28 @@ func (f *Flow) addNode(n *flatNode) {
 			f.Problems.warnf(n.Position, "node %q: property %s is ignored%s", n.label, name, ignoredBecause[name])
 		}
 	}
+	f.warnOfTables(n)
 	if err := f.nodeDefinition(node).check(); err != nil {
 		f.Problems.errorf(n.Position, "node %q: %v", n.label, err)
 	}
 	f.Nodes = append(f.Nodes, node)
+}
+
+// warnOfTables covers the properties that the toolkit saves as child elements, and that nothing has read.
+func (f *Flow) warnOfTables(n *flatNode) {
+	for _, row := range n.rows {
+		f.Problems.warnf(n.Position, "node %q: property %s is ignored", n.label, row.name)
+	}
+}
+
+// checkSubflowProperties warns of the values on a subflow node that nothing inside it takes.
+func (f *Flow) checkSubflowProperties(n *flatNode) {
+	for name, value := range n.props {
+		if value != "" && !n.inner.flow.declared[name] && !f.externals[name] {
+			f.Problems.warnf(n.Position, "node %q: property %s is ignored; subflow %s does not have it", n.label, name, n.kind)
+		}
+	}
+	f.warnOfTables(n)
 }
 
 func clip(text string, size int) string { return strings.ToValidUTF8(text[:min(len(text), size)], "") }
@@ -122,7 +143,9 @@ func (f *Flow) prepare(n *flatNode) {
 	case "MSLMapping":
 		f.resolveMap(n)
 	case "ResetContentDescriptor":
-		if domain := take(n.props, "messageDomain"); take(n.props, "resetMessageDomain") == "true" {
+		domain, reset := take(n.props, "messageDomain"), properties{}
+		f.translate(n.Position, rule{"resetMessageDomain", yesNo}, take(n.props, "resetMessageDomain"), reset, "RESET")
+		if reset["RESET"] == "YES" {
 			n.props["messageDomainProperty"] = domain
 		} else { // it changes nothing, and this node type has the same terminals
 			n.kind = "MQHeader"
@@ -137,7 +160,7 @@ func (f *Flow) prepare(n *flatNode) {
 		}
 	case "Compute", "Filter":
 		name := cmp.Or(n.props["computeExpression"], take(n.props, "filterExpression"))
-		if local := n.scope.flow.schemaPrefix + name; hasModule(f.source.project.link(), local) { // a bare name
+		if local := n.scope.flow.schemaPrefix + name; f.source.project.link().Defines(local) { // a bare name
 			name = local
 		}
 		n.props["computeExpression"] = name
@@ -151,7 +174,7 @@ func (f *Flow) translate(at Position, r rule, value string, attrs map[string]str
 		return
 	}
 	if translated, err := r.translate(value); err != nil {
-		f.Problems.errorf(at, "%s=%.80q: %v", r.property, value, err)
+		f.Problems.blockf(at, r.cause(value), "%s=%.80q: %v", r.property, value, err)
 	} else {
 		attrs[key] = translated
 	}
@@ -174,7 +197,9 @@ func (f *Flow) applyFlowProperties() {
 		case name == "additionalInstances":
 			f.addInstances(f.source.start(), value)
 		case name == "startMode":
-			f.manual = strings.EqualFold(value, "manual")
+			mode := properties{}
+			f.translate(f.source.start(), rule{name, startMode}, value, mode, "AUTOSTART")
+			f.manual = mode["AUTOSTART"] == "NO"
 		case !f.source.declared[name] && !f.externals[name]:
 			f.Problems.warnf(f.source.start(), "flow property %s is ignored", name)
 		}
@@ -206,17 +231,13 @@ func (f *Flow) resolveModule(n *flatNode, attrs map[string]string) {
 	}
 }
 
-func hasModule(program *esql.Program, fullName string) bool {
-	return slices.ContainsFunc(program.Modules(), func(m *esql.Module) bool { return m.FullName() == fullName })
-}
-
 // findModule returns a module that can run, or reports why there is none.
 func (p *Problems) findModule(program *esql.Program, name string, at Position) *esql.Module {
 	module, err := program.Find(name)
 	if faults, ok := errors.AsType[esql.Faults](err); ok {
 		p.addFaults(faults, false)
 	} else if err != nil {
-		p.errorf(at, "%v", err)
+		p.blockf(at, missingModule, "%v", err)
 	}
 	return module
 }
@@ -243,15 +264,20 @@ func (f *Flow) resolvePolicy(n *flatNode, attrs map[string]string) {
 		projectName, name = strings.TrimPrefix(before, "{"), after
 		attrs["AGGRNAME"] = objectName(name)
 	}
-	policy := f.workspace.findPolicy(projectName, name)
-	if policy == nil {
+	found := f.workspace.findPolicies(projectName, name)
+	if len(found) == 0 {
 		if projectName != "" {
 			f.Problems.warnf(n.Position, "policy {%s}:%s was not found: import it with the flow, or define AGGRPOL('%s')", projectName, name, objectName(name))
 		}
 		return
 	}
 	attrs["AGGRNAME"] = objectName(name)
-	f.addPolicy(attrs["AGGRNAME"], policy)
+	f.addPolicy(attrs["AGGRNAME"], found[0])
+	for _, other := range found[1:] {
+		if !slices.EqualFunc(found[0].children, other.children, func(a, b *element) bool { return a.name == b.name && a.value() == b.value() }) {
+			f.Problems.blockf(n.Position, unresolved, "node %q: policy %s may be that of %s or %s", n.label, name, found[0].File, other.File)
+		}
+	}
 }
 
 func (f *Flow) addPolicy(name string, policy *element) {

@@ -3,7 +3,6 @@ package flowimport
 import (
 	"cmp"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 )
@@ -36,9 +35,10 @@ type flowFile struct {
 	wires         []*element
 	defaults      properties // of promoted and user-defined properties
 	declared      map[string]bool
-	promoted      map[string]properties // by node ID: the flow property that supplies each node property
-	hasEnds       bool                  // has the Input or Output nodes of a subflow
-	inlined       bool                  // has been converted, alone or inside another flow
+	promoted      map[*element][]promotion // by node
+	references    *references
+	hasEnds       bool // has the Input or Output nodes of a subflow
+	inlined       bool // has been converted, alone or inside another flow
 	problems      Problems
 }
 
@@ -47,6 +47,7 @@ func (flow *flowFile) isSubflow() bool { return flow.hasEnds || hasType(flow.nam
 // fileNode is a node as the toolkit saved it.
 type fileNode struct {
 	Position
+	element   *element
 	id, label string
 	kind      string // MQInput, the path of a subflow, or subflowEnd
 	props     properties
@@ -65,15 +66,17 @@ func (w *workspace) parseFlow(f *file) *flowFile {
 }
 
 func parseFlow(f *file) *flowFile {
-	flow := &flowFile{file: f, defaults: properties{}, declared: map[string]bool{}, promoted: map[string]properties{}}
+	flow := &flowFile{file: f, defaults: properties{}, declared: map[string]bool{}, promoted: map[*element][]promotion{}}
+	flow.references = newReferences(&element{})
 	if hasType(f.name, ".cmf") {
-		flow.problems.errorf(f.start(), `compiled flows are not supported: build the BAR file without "Compile and in-line resources"`)
+		flow.problems.blockf(f.start(), "compiled flows", `compiled flows are not supported: build the BAR file without "Compile and in-line resources"`)
 		return flow
 	}
 	root := parseXML(f, &flow.problems).child("EPackage")
 	if len(flow.problems) == 0 && len(root.find("composition")) == 0 {
-		flow.problems.errorf(f.start(), "not a message flow: it has no composition element")
+		flow.problems.blockf(f.start(), unreadable, "not a message flow: it has no composition element")
 	}
+	flow.references = newReferences(root)
 	uri := root.attrs["nsURI"]
 	flow.schemaPrefix = strings.ReplaceAll(uri[:strings.LastIndex(uri, "/")+1], "/", ".")
 	flow.qualifiedName = flow.schemaPrefix + stem(f.name)
@@ -88,13 +91,13 @@ func parseFlow(f *file) *flowFile {
 
 func parseNode(e, root *element) fileNode {
 	translation := e.child("translation").attrs
-	n := fileNode{Position: e.Position, id: e.attrs["xmi:id"], props: properties{}}
+	n := fileNode{Position: e.Position, element: e, id: e.attrs["xmi:id"], props: properties{}}
 	n.label = cmp.Or(translation["string"], translation["key"], n.id)
 	n.kind, _, _ = strings.Cut(e.attrs["xmi:type"], ":")
 	if !n.isSubflow() {
 		n.kind = strings.TrimSuffix(strings.TrimPrefix(n.kind, "ComIbm"), ".msgnode")
-	} else if path, err := url.PathUnescape(root.attrs["xmlns:"+n.kind]); err == nil && path != "" {
-		n.kind = path
+	} else if path := root.attrs["xmlns:"+n.kind]; path != "" {
+		n.kind = unescape(path)
 	}
 	for name, value := range e.attrs {
 		if !strings.Contains(name, ":") && name != "location" && name != "rotation" {
@@ -102,7 +105,7 @@ func parseNode(e, root *element) fileNode {
 		}
 	}
 	n.rows = slices.DeleteFunc(slices.Clone(e.children), func(c *element) bool {
-		return slices.Contains([]string{"translation", "shortDescription", "longDescription", "monitorEvents"}, c.name)
+		return slices.Contains([]string{"translation", "shortDescription", "longDescription", "monitorEvents", "nsMappingTable"}, c.name)
 	})
 	if len(e.find("monitorEvents")) > 0 {
 		n.props["monitorEvents"] = "true"
@@ -111,18 +114,18 @@ func parseNode(e, root *element) fileNode {
 }
 
 func (flow *flowFile) parseProperties(root *element) {
-	names := map[string]string{}
 	for _, e := range root.find("eStructuralFeatures") {
-		names[e.attrs["xmi:id"]] = e.attrs["name"]
-		flow.declared[e.attrs["name"]] = true
+		name := e.attrs["name"]
+		if name == "" {
+			flow.problems.warnf(e.Position, "a property without a name is ignored")
+			continue
+		}
+		flow.declared[name] = true
 		if value, ok := e.attrs["defaultValueLiteral"]; ok {
-			flow.defaults[e.attrs["name"]] = value
+			flow.defaults[name] = value
 		}
 	}
 	for _, link := range root.find("attributeLinks") {
-		_, target, _ := strings.Cut(link.child("overriddenAttribute").attrs["href"], "#Property.")
-		for id := range strings.FieldsSeq(link.attrs["overriddenNodes"]) {
-			setProperty(flow.promoted, id, target, names[link.attrs["promotedAttribute"]])
-		}
+		flow.parsePromotion(link)
 	}
 }

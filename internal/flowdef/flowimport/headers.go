@@ -26,6 +26,7 @@ func (f *Flow) translateHeaders(n *flatNode, attrs map[string]string) {
 		for _, row := range n.rows {
 			f.translateHeaderRow(n, row, attrs)
 		}
+		n.rows = nil
 	}
 }
 

@@ -21,7 +21,8 @@ type Result struct {
 	Imported, LeftOut []*Flow
 	Problems          Problems // all of them, including those of the flows
 
-	sources []esqlObject
+	sources   []esqlObject
+	conflicts int // imported flows that cannot start beside another
 }
 
 type esqlObject struct {
@@ -55,7 +56,8 @@ func (w *workspace) importAll() *Result {
 		r.Imported = append(r.Imported, f)
 		maps.Copy(needed, f.esqlFiles)
 	}
-	r.Problems = r.Problems.sorted()
+	r.checkConflicts()
+	r.Problems = append(r.Problems, w.unappliedOverrides()...).sorted()
 	names := namer{}
 	for _, f := range w.files {
 		if needed[f.name] {

@@ -16,7 +16,7 @@ const (
 type flatNode struct {
 	fileNode
 	scope *instance
-	ends  map[string]*flatNode // of a subflow node: the inner nodes by ID
+	inner *instance // of a subflow node, unless its file is missing
 	wires []flatWire
 	name  string // the FNODE name
 }
@@ -32,6 +32,7 @@ type instance struct {
 	prefix string
 	values properties
 	parent *instance
+	nodes  map[*element]*flatNode
 }
 
 // external returns the value of a user-defined property. The outermost flow that has one wins.
@@ -50,6 +51,7 @@ type inliner struct {
 	top       *flowFile
 	problems  *Problems
 	nodes     []*flatNode
+	subflows  []*flatNode
 	active    []*flowFile
 	steps     int
 }
@@ -67,78 +69,99 @@ func (x *inliner) overrides(flow *flowFile, node string) properties {
 	return merged(flow.project.overridesOf(owner), x.top.project.overridesOf(owner))
 }
 
-// inline adds an instance of a flow file and returns its nodes by ID. given holds the properties that the caller sets.
-func (x *inliner) inline(in *instance, given properties) map[string]*flatNode {
+// inline adds an instance of a flow file. given holds the properties that the caller sets. It reports false if the flow is too large.
+func (x *inliner) inline(in *instance, given properties) bool {
 	x.active = append(x.active, in.flow)
 	defer func() { x.active = x.active[:len(x.active)-1] }()
 	*x.problems = append(*x.problems, in.flow.problems...)
 	in.flow.inlined = true
-	in.values = merged(in.flow.defaults, x.overrides(in.flow, ""), given)
-	byID := map[string]*flatNode{}
+	in.values, in.nodes = merged(in.flow.defaults, x.overrides(in.flow, ""), given), map[*element]*flatNode{}
 	for _, saved := range in.flow.nodes {
 		if !x.step() {
-			return nil
+			return false
 		}
-		if byID[saved.id] != nil {
+		if saved.id != "" && in.flow.references.byID[saved.id] != saved.element {
 			x.problems.errorf(saved.Position, "the node ID %q is used twice", saved.id)
 		}
-		byID[saved.id] = x.addNode(in, saved)
+		in.nodes[saved.element] = x.addNode(in, saved)
 	}
 	for _, wire := range in.flow.wires {
 		if !x.step() {
-			return nil
+			return false
 		}
-		x.addWire(wire, byID)
+		x.addWire(wire, in)
 	}
-	return byID
+	return true
+}
+
+// node returns the node that a reference leads to, or nil.
+func (in *instance) node(reference string) *flatNode {
+	return in.nodes[in.flow.references.find(reference, "nodes")]
 }
 
 func (x *inliner) addNode(in *instance, saved fileNode) *flatNode {
-	promoted := properties{}
-	for name, source := range in.flow.promoted[saved.id] {
-		if value, ok := in.values[source]; ok {
-			promoted[name] = value
-		}
-	}
 	n := &flatNode{fileNode: saved, scope: in}
 	n.label = in.prefix + saved.label
-	n.props = merged(saved.props, x.overrides(in.flow, saved.label+"."), promoted, x.overrides(x.top, n.label+"."))
+	own, outer := x.overrides(in.flow, saved.label+"."), x.overrides(x.top, n.label+".")
+	var subflow *flowFile
 	if n.isSubflow() {
-		x.inlineSubflow(n)
+		if subflow = x.findSubflow(n); subflow == nil {
+			return n
+		}
+	}
+	n.props = merged(saved.props, own, x.promotedValues(n, subflow), outer)
+	if subflow != nil {
+		n.inner, x.subflows = &instance{flow: subflow, prefix: n.label + ".", parent: in}, append(x.subflows, n)
+		x.inline(n.inner, n.props)
 	} else if n.kind != subflowEnd {
 		x.nodes = append(x.nodes, n)
 	}
 	return n
 }
 
-func (x *inliner) inlineSubflow(n *flatNode) {
-	f := n.scope.flow.project.findFile(n.kind)
-	if f == nil {
-		f = x.top.project.findFile(n.kind)
+// promotedValues returns the properties that a node takes from its flow.
+func (x *inliner) promotedValues(n *flatNode, subflow *flowFile) properties {
+	values := properties{}
+	if subflow != nil && subflow.problems.Errors() > 0 {
+		return values // its properties may not have been read
 	}
+	for _, p := range n.scope.flow.promoted[n.element] {
+		name, err := p.property(subflow)
+		if err != nil {
+			x.problems.blockf(p.Position, unresolved, "node %q: %v", n.label, err)
+		} else if value, ok := n.scope.values[p.source]; ok {
+			values[name] = value
+		}
+	}
+	return values
+}
+
+// findSubflow returns the file of a subflow node, or reports why it cannot be inlined.
+func (x *inliner) findSubflow(n *flatNode) *flowFile {
+	found := n.scope.flow.findFiles(n.kind, x.top.project)
 	switch {
-	case f == nil:
-		x.problems.errorf(n.Position, "node %q: subflow %s is not in this project or one that it refers to", n.label, n.kind)
-	case slices.Contains(x.active, x.workspace.parseFlow(f)):
+	case len(found) == 0:
+		x.problems.blockf(n.Position, missingSubflow, "node %q: subflow %s is not in this project or one that it refers to", n.label, n.kind)
+	case len(found) > 1:
+		x.problems.blockf(n.Position, unresolved, "node %q: subflow %s may be %s or %s", n.label, n.kind, found[0].name, found[1].name)
+	case slices.Contains(x.active, x.workspace.parseFlow(found[0])):
 		x.problems.errorf(n.Position, "node %q: subflow %s contains itself", n.label, n.kind)
 	case len(x.active) > maxSubflowDepth:
 		x.problems.errorf(n.Position, "subflows are nested deeper than the limit of %d", maxSubflowDepth)
 	default:
-		n.ends = x.inline(&instance{flow: x.workspace.parseFlow(f), prefix: n.label + ".", parent: n.scope}, n.props)
+		return x.workspace.parseFlow(found[0])
 	}
+	return nil
 }
 
-func (x *inliner) addWire(wire *element, byID map[string]*flatNode) {
+func (x *inliner) addWire(wire *element, in *instance) {
 	end := func(side string) (*flatNode, string) {
-		n, terminal := byID[wire.attrs[side+"Node"]], wire.attrs[side+"TerminalName"]
+		n, terminal := in.node(wire.attrs[side+"Node"]), wire.attrs[side+"TerminalName"]
 		switch {
 		case n == nil:
-			x.problems.errorf(wire.Position, "the wire's %s node %q does not exist", side, wire.attrs[side+"Node"])
+			x.problems.blockf(wire.Position, unresolved, "the wire's %s node %q does not exist", side, wire.attrs[side+"Node"])
 		case n.isSubflow():
-			if len(n.ends) > 0 && n.ends[terminal] == nil {
-				x.problems.errorf(wire.Position, "subflow %s has no terminal %s", n.kind, terminal)
-			}
-			n = n.ends[terminal]
+			n = x.terminalOf(n, terminal, wire.Position)
 		}
 		return n, terminalName(terminal)
 	}
@@ -147,6 +170,21 @@ func (x *inliner) addWire(wire *element, byID map[string]*flatNode) {
 	if source != nil && target != nil {
 		source.wires = append(source.wires, flatWire{from, to, target})
 	}
+}
+
+// terminalOf returns the Input or Output node inside a subflow node. If there is none, the flow has an error.
+func (x *inliner) terminalOf(n *flatNode, terminal string, at Position) *flatNode {
+	if n.inner == nil {
+		return nil
+	}
+	end := n.inner.node(terminal)
+	if end != nil && end.kind == subflowEnd {
+		return end
+	}
+	if n.inner.flow.problems.Errors() == 0 && x.steps < maxInlineSteps {
+		x.problems.blockf(at, unresolved, "subflow %s has no terminal %s", n.kind, terminal)
+	}
+	return nil
 }
 
 func terminalName(saved string) string {

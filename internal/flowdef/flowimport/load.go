@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 )
 
 // Limits on what one command reads.
@@ -75,13 +76,15 @@ type workspace struct {
 	flowFiles map[*file]*flowFile
 	maps      map[*file]*mapModule
 	mapNames  namer
+	policies  map[string][]policy // by name
+	compiler  esql.Compiler
 	problems  Problems
 
 	size, entries int
 }
 
 func newWorkspace() *workspace {
-	return &workspace{maps: map[*file]*mapModule{}, mapNames: namer{},
+	return &workspace{maps: map[*file]*mapModule{}, mapNames: namer{}, policies: map[string][]policy{},
 		byPath: map[string]*file{}, projects: map[string]*project{}, flowFiles: map[*file]*flowFile{}}
 }
 
@@ -157,7 +160,8 @@ func (w *workspace) loadProject(dir string, seen map[string]bool) error {
 	if err := w.loadFolder(dir, false, true); err != nil {
 		return err
 	}
-	for _, name := range w.projectAt(dir).references {
+	for _, reference := range w.projectAt(dir).references {
+		name := reference.value()
 		if name != filepath.Base(name) || !filepath.IsLocal(name) {
 			continue
 		}

@@ -43,23 +43,27 @@ var (
 // resolveMap gives a Mapping node the properties of a Compute node.
 func (f *Flow) resolveMap(n *flatNode) {
 	reference := take(n.props, "mappingExpression")
-	var source *file
+	var found []*file
 	if parts := mapReference.FindStringSubmatch(reference); parts != nil {
 		path := strings.TrimPrefix(strings.ReplaceAll(cmp.Or(parts[1], "default"), ".", "/")+"/"+parts[2]+".map", "default/")
-		source = cmp.Or(n.scope.flow.project.findFile(path), f.source.project.findFile(path))
+		found = n.scope.flow.findFiles(path, f.source.project)
 	}
-	if source == nil {
-		f.Problems.errorf(n.Position, "node %q: map %.200q is not in this project or one that it refers to", n.label, reference)
+	if len(found) > 1 {
+		f.Problems.blockf(n.Position, unresolved, "node %q: map %.200q may be %s or %s", n.label, reference, found[0].name, found[1].name)
 		return
 	}
-	m := f.workspace.translateMap(source)
+	if len(found) == 0 {
+		f.Problems.blockf(n.Position, faultyMap, "node %q: map %.200q is not in this project or one that it refers to", n.label, reference)
+		return
+	}
+	m := f.workspace.translateMap(found[0])
 	if f.Problems = append(f.Problems, m.problems...); m.problems.Errors() > 0 {
 		return
 	}
 	if n.props["computeExpression"] = m.name; m.localEnvironment {
 		n.props["computeMode"] = "destinationAndMessage"
 	}
-	if p := f.source.project; p.program != nil && !hasModule(p.program, m.name) {
+	if p := f.source.project; p.program != nil && !p.program.Defines(m.name) {
 		p.program = nil
 	}
 }
@@ -79,7 +83,7 @@ func (w *workspace) translateMap(source *file) *mapModule {
 }
 
 func (m *mapper) refuse(format string, args ...any) {
-	m.problems.errorf(m.at, "%.300s", fmt.Sprintf(format, args...))
+	m.problems.blockf(m.at, faultyMap, "%.300s", fmt.Sprintf(format, args...))
 }
 
 // line stops writing once the compiler would reject the size.
@@ -162,14 +166,18 @@ func (m *mapper) message(e *element, side string) place {
 	case "JSON":
 	case "BLOB":
 		body.children = []*schemaField{{name: "value", code: p.code + ".BLOB.BLOB", scalar: "BLOB"}}
-	case "XMLNSC", "XMLNS":
+	case "XMLNSC", "XMLNS", "":
 		if body = m.globalElement(e.attrs["namespace"], parts[1]); body == nil {
 			m.refuse("the element %s is not in the schemas of the map", parts[1])
 			return p
 		}
-		body.code = p.code + "." + parts[2] + "." + m.stepCode(body)
+		domain := p.code + "." + cmp.Or(parts[2], "XMLNSC")
+		if parts[2] == "" && side == "Input" { // the map takes whichever domain arrives
+			domain = "InputBody"
+		}
+		body.code = domain + "." + m.stepCode(body)
 	default:
-		m.refuse("the %s domain is not supported", parts[2])
+		m.problems.blockf(m.at, fmt.Sprintf("the %.40s domain", parts[2]), "the %.40s domain is not supported", parts[2])
 	}
 	p.field.children = append(p.field.children, body)
 	return p

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -74,13 +73,20 @@ func loadSchemas(source *file, root *element, report *Problems) schemas {
 
 // load reads a schema of the workspace. A missing one is reported where the map needs it.
 func (s *schemas) load(from *file, path, namespace string) {
-	if unescaped, err := url.PathUnescape(path); err == nil {
-		path = unescaped
-	}
+	path = unescape(path)
 	beside := filepath.ToSlash(absolute(filepath.Join(filepath.Dir(from.name), path)))
-	f := cmp.Or(s.project.findFile(strings.TrimPrefix(beside, "/")), s.project.findFile(strings.TrimLeft(path, "./")), s.project.findFile(filepath.Base(path)))
-	if f == nil || s.loaded[f] {
+	var found []*file
+	for _, spelling := range []string{strings.TrimPrefix(beside, "/"), strings.TrimLeft(path, "./"), filepath.Base(path)} {
+		if len(found) == 0 {
+			found = s.project.findFiles(spelling, from)
+		}
+	}
+	if len(found) == 0 || s.loaded[found[0]] {
 		return
+	}
+	f := found[0]
+	if len(found) > 1 {
+		s.report.warnf(from.start(), "schema %s may be %s or %s; the first is used", path, f.name, found[1].name)
 	}
 	if s.loaded[f] = true; hasType(f.name, ".json") {
 		s.addJSON(f)

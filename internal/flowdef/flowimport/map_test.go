@@ -95,6 +95,11 @@ func TestMapFollowsItsSchemas(t *testing.T) {
 		`{"paid":true,"text":"it's","lines":[{"cost":2.50},{"cost":3}]}`)
 }
 
+func TestMapWithoutADomainReadsTheBodyAndWritesXML(t *testing.T) {
+	text := mapXML(xmlOutput, transformXML("move", "order/id", "order/id"))
+	wantMapped(t, strings.ReplaceAll(text, "assembly,XMLNSC,", "assembly,,"), `<NS1:order xmlns:NS1="urn:o"><id>007</id></NS1:order>`)
+}
+
 func xpathXML(code string) string {
 	return transformXML("expression", "order/customer-name", "JSON/Data/text", "<code>"+code+"</code>")
 }

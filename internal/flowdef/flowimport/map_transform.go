@@ -64,8 +64,12 @@ func (m *mapper) transform(e *element, out place, s mapScope) {
 		m.assign(e.attrs["value"], out)
 	case "function":
 		var args []string
-		for _, param := range e.named("param") {
-			if value := param.attrs["value"]; value != "" {
+		for i, param := range e.named("param") {
+			value := param.attrs["value"]
+			if value != "" && len(args) < i {
+				m.refuse("parameter %d of %s has no value", len(args)+1, e.attrs["ref"])
+			}
+			if value != "" {
 				args = append(args, value)
 			}
 		}

@@ -31,6 +31,16 @@ type rule struct {
 	translate func(string) (string, error)
 }
 
+// cause is what the summary says of a value that cannot be translated.
+func (r rule) cause(value string) string {
+	if r.property == "messageDomainProperty" {
+		return "the " + value + " domain"
+	}
+	return "the value of " + r.property
+}
+
+var startMode = choice("manual=NO maintained=YES automatic=YES")
+
 const yesNoChoices = "true=YES yes=YES false=NO no=NO"
 
 var yesNo = choice(yesNoChoices)

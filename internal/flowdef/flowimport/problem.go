@@ -26,6 +26,8 @@ type Problem struct {
 	Position
 	Warning bool
 	Text    string
+
+	cause string // of an error, as the summary counts it
 }
 
 func (p Problem) String() string {
@@ -53,13 +55,25 @@ func (p *Problems) errorf(at Position, format string, args ...any) {
 	*p = append(*p, Problem{Position: at, Text: fmt.Sprintf(format, args...)})
 }
 
+// blockf is errorf with a cause for the summary.
+func (p *Problems) blockf(at Position, cause, format string, args ...any) {
+	*p = append(*p, Problem{Position: at, Text: fmt.Sprintf(format, args...), cause: cause})
+}
+
 func (p *Problems) warnf(at Position, format string, args ...any) {
 	*p = append(*p, Problem{Position: at, Warning: true, Text: fmt.Sprintf(format, args...)})
 }
 
 func (p *Problems) addFaults(faults esql.Faults, warning bool) {
 	for _, f := range faults {
-		*p = append(*p, Problem{Position{f.File, f.Line, f.Col}, warning, f.Text})
+		cause := faultyESQL
+		if feature, _, found := strings.Cut(f.Text, " is not supported"); found && f.Kind == esql.UnsupportedFault {
+			cause = feature
+			if !strings.HasSuffix(feature, " domain") { // nodes and maps name domains too
+				cause = "ESQL with " + feature
+			}
+		}
+		*p = append(*p, Problem{Position{f.File, f.Line, f.Col}, warning, f.Text, cause})
 	}
 }
 

@@ -2,6 +2,7 @@ package flowimport
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -13,23 +14,26 @@ import (
 // project is an application, a library, an archive, or the files that belong to none of them.
 type project struct {
 	name, dir  string
-	parent     *project // the project or archive that contains it
-	references []string
+	parent     *project   // the project or archive that contains it
+	references []*element // with the names of other projects
 	uses       []*project
 	files      []*file
+	byBase     map[string][]*file    // by the name without its folder
 	overrides  map[string]properties // by "flow#" or "flow#node label."
-	policies   map[string]*element   // aggregation policies by name
+	unapplied  map[string]Position   // the keys of the overrides that no flow or node has asked for
+	compiler   *esql.Compiler
 	program    *esql.Program
 }
 
-func newProject(name, dir string) *project {
-	return &project{name: name, dir: dir, overrides: map[string]properties{}, policies: map[string]*element{}}
+func (w *workspace) newProject(name, dir string) *project {
+	return &project{name: name, dir: dir, compiler: &w.compiler, byBase: map[string][]*file{}, overrides: map[string]properties{},
+		unapplied: map[string]Position{}}
 }
 
 func (w *workspace) projectAt(dir string) *project {
 	dir = absolute(dir)
 	if w.projects[dir] == nil {
-		w.projects[dir] = newProject(filepath.Base(dir), dir)
+		w.projects[dir] = w.newProject(filepath.Base(dir), dir)
 	}
 	return w.projects[dir]
 }
@@ -37,9 +41,7 @@ func (w *workspace) projectAt(dir string) *project {
 // describe reads a .project or descriptor file.
 func (p *project) describe(document *element) {
 	p.name = cmp.Or(document.child("projectDescription").child("name").value(), p.name)
-	for _, e := range append(document.find("project"), document.find("libraryName")...) {
-		p.references = append(p.references, e.value())
-	}
+	p.references = slices.Concat(p.references, document.find("project"), document.find("libraryName"))
 }
 
 // enclosing returns the innermost project that contains a path, or nil.
@@ -54,11 +56,11 @@ func (w *workspace) enclosing(path string) *project {
 
 // organize assigns files to projects and resolves the references between projects.
 func (w *workspace) organize() {
-	loose := newProject("", "")
+	loose := w.newProject("", "")
 	for _, f := range w.files {
 		f.project = cmp.Or(w.enclosing(f.name), loose)
 		f.project.name = cmp.Or(f.project.name, filepath.Base(filepath.Dir(absolute(f.name))))
-		f.project.add(f, &w.problems)
+		w.addToProject(f)
 	}
 	dirs, byName := slices.Sorted(maps.Keys(w.projects)), map[string]*project{}
 	for _, dir := range dirs {
@@ -69,17 +71,28 @@ func (w *workspace) organize() {
 		if p.parent = w.enclosing(dir); p.parent != nil && hasType(dir, ".libzip") {
 			p.parent.uses, p.uses = append(p.parent.uses, p), append(p.uses, p.parent) // a static library is part of its application
 		}
-		for _, name := range p.references {
+		for _, reference := range p.references {
+			name := reference.value()
 			inside, beside := filepath.Join(dir, name), filepath.Join(dir, "..", name)
 			if q := cmp.Or(w.projects[inside+".libzip"], w.projects[beside+".libzip"], w.projects[beside], byName[name]); q != nil {
 				p.uses = append(p.uses, q)
+			} else if slices.ContainsFunc(p.files, func(f *file) bool { return f.selected }) {
+				w.problems.warnf(reference.Position, "project %s refers to project %.200q, which was not found", p.name, name)
 			}
 		}
 	}
 }
 
-func (p *project) add(f *file, problems *Problems) {
-	p.files = append(p.files, f)
+// policy is an aggregation policy.
+type policy struct {
+	*element
+	project *project
+}
+
+func (w *workspace) addToProject(f *file) {
+	p, problems := f.project, &w.problems
+	base := filepath.Base(f.name)
+	p.files, p.byBase[base] = append(p.files, f), append(p.byBase[base], f)
 	switch extension(f.name) {
 	case ".xml":
 		for _, e := range parseXML(f, problems).find("ConfigurableProperty") {
@@ -87,12 +100,13 @@ func (p *project) add(f *file, problems *Problems) {
 				uri := e.attrs["uri"]
 				i := strings.LastIndexAny(uri, "#.") + 1
 				setProperty(p.overrides, uri[:i], uri[i:], value)
+				p.unapplied[uri[:i]] = e.Position
 			}
 		}
 	case ".policyxml":
 		for _, e := range parseXML(f, problems).find("policy") {
-			if e.attrs["policyType"] == "Aggregation" {
-				p.policies[e.attrs["policyName"]] = e
+			if name := e.attrs["policyName"]; e.attrs["policyType"] == "Aggregation" {
+				w.policies[name] = append(w.policies[name], policy{e, p})
 			}
 		}
 	}
@@ -103,64 +117,103 @@ func (p *project) overridesOf(owner string) properties {
 	values := properties{}
 	for ; p != nil; p = p.parent {
 		maps.Copy(values, p.overrides[owner])
+		delete(p.unapplied, owner)
 	}
 	return values
 }
 
-// visibleFiles returns the files of the project and of all it refers to, nearest first.
-func (p *project) visibleFiles() []*file {
-	var files []*file
+// unappliedOverrides reports the overrides for which the conversion has found no flow or node.
+func (w *workspace) unappliedOverrides() (problems Problems) {
+	for _, f := range w.files {
+		for owner, at := range f.project.unapplied {
+			problems.warnf(at, "the overrides of %.200q are ignored; no converted flow or node has that name", strings.TrimRight(owner, "#."))
+		}
+		clear(f.project.unapplied)
+	}
+	return problems
+}
+
+// visible returns the project and all that it refers to, nearest first.
+func (p *project) visible() (list []*project) {
 	seen := map[*project]bool{}
 	for queue := []*project{p}; len(queue) > 0; queue = queue[1:] {
 		if q := queue[0]; !seen[q] {
 			seen[q] = true
-			files, queue = append(files, q.files...), append(queue, q.uses...)
+			list, queue = append(list, q), append(queue, q.uses...)
 		}
 	}
-	return files
+	return list
 }
 
-// findFile finds a file by its path in a project. Failing that, it accepts a longer path that ends in it.
-func (p *project) findFile(path string) *file {
-	var found *file
-	for _, f := range p.visibleFiles() {
-		if filepath.Base(f.name) != filepath.Base(path) {
-			continue
-		}
-		name := absolute(f.name)
-		if name == filepath.Join(f.project.dir, path) {
-			return f
-		}
-		if found == nil && strings.HasSuffix(filepath.ToSlash(name), "/"+path) {
-			found = f
+// findFiles looks for a file that a flow names, in its own project and then in that of the main flow.
+func (flow *flowFile) findFiles(path string, main *project) []*file {
+	if found := flow.project.findFiles(path, flow.file); len(found) > 0 {
+		return found
+	}
+	return main.findFiles(path, flow.file)
+}
+
+// findFiles finds a file by its path in the nearest project that has it. Failing that, it returns those whose longer path ends
+// in it, and that are closest to the file with the reference. More than one result means that the reference is ambiguous.
+func (p *project) findFiles(path string, from *file) (found []*file) {
+	best := -1
+	for _, q := range p.visible() {
+		for _, f := range q.byBase[filepath.Base(path)] {
+			name := absolute(f.name)
+			if name == filepath.Join(q.dir, path) {
+				return []*file{f}
+			}
+			if !strings.HasSuffix(filepath.ToSlash(name), "/"+path) {
+				continue
+			}
+			switch shared := sharedFolders(name, absolute(from.name)); {
+			case shared > best:
+				best, found = shared, []*file{f}
+			case shared == best && (f.read != nil || f.text != found[0].text):
+				found = append(found, f)
+			}
 		}
 	}
 	return found
 }
 
+// sharedFolders counts the folders with which two paths begin.
+func sharedFolders(a, b string) (count int) {
+	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
+		if a[i] == filepath.Separator {
+			count++
+		}
+	}
+	return count
+}
+
 // link compiles the ESQL that the project can see.
 func (p *project) link() *esql.Program {
 	if p.program == nil {
-		p.program = linkFiles(slices.DeleteFunc(p.visibleFiles(), func(f *file) bool { return !hasType(f.name, ".esql") }))
+		var sources []*esql.File
+		for _, q := range p.visible() {
+			for _, f := range q.files {
+				if hasType(f.name, ".esql") {
+					sources = append(sources, f.source(p.compiler, fmt.Sprintf("%p", f)))
+				}
+			}
+		}
+		p.program = p.compiler.Link(sources)
 	}
 	return p.program
 }
 
-func linkFiles(files []*file) *esql.Program {
-	var sources []esql.Source
-	for _, f := range files {
-		sources = append(sources, esql.Source{File: f.name, Text: []byte(f.text)})
-	}
-	return esql.Link(sources, esql.Options{})
+// source prepares an ESQL file for linking. id tells apart the files that have the same name.
+func (f *file) source(c *esql.Compiler, id string) *esql.File {
+	return c.File(f.name, id, func() []byte { return []byte(f.text) })
 }
 
-// findPolicy finds an aggregation policy in the named project, or in any if projectName is empty.
-func (w *workspace) findPolicy(projectName, name string) *element {
-	for _, f := range w.files {
-		inProject := projectName == "" || projectName == f.project.name || projectName == filepath.Base(filepath.Dir(f.name))
-		if policy := f.project.policies[name]; policy != nil && inProject {
-			return policy
+// findPolicies finds an aggregation policy in the named project, or in any if projectName is empty.
+func (w *workspace) findPolicies(projectName, name string) (found []*element) {
+	for _, policy := range w.policies[name] {
+		if projectName == "" || projectName == policy.project.name || projectName == filepath.Base(filepath.Dir(policy.File)) {
+			found = append(found, policy.element)
 		}
 	}
-	return nil
+	return found
 }

@@ -27,14 +27,14 @@ type element struct {
 // parseXML returns the document, whose child is the root element. After an error the document is empty.
 func parseXML(f *file, problems *Problems) *element {
 	if err := f.load(); err != nil {
-		problems.errorf(f.start(), "%v", err)
+		problems.blockf(f.start(), unreadable, "%v", err)
 	}
 	d := xml.NewDecoder(strings.NewReader(f.text))
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // already UTF-8
 	document, err := readElements(d, f.name)
 	if err != nil {
 		line, column := d.InputPos()
-		problems.errorf(Position{f.name, line, column}, "%v", err)
+		problems.blockf(Position{f.name, line, column}, unreadable, "%v", err)
 		return &element{}
 	}
 	return document

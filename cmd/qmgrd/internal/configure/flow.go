@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -72,6 +73,7 @@ func importFlows(e *cli.Env, path, dir string) error {
 	if len(result.Imported) > 0 {
 		fmt.Fprintf(e.Stdout, "To define and start the flows: runmqsc -f %s QMGR\n", filepath.Join(dir, flowimport.ScriptName))
 	}
+	fmt.Fprintln(e.Stdout, strings.Join(result.Summary(), "\n"))
 	return err
 }
 
