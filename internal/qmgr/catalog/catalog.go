@@ -85,9 +85,9 @@ type Catalog[O Object] struct {
 	mu        invariants.RankedRW[invariants.Registry]
 	byName    map[objdef.Class]map[string]O
 	byQueueID map[store.QID]O
-	byTopic   map[string]O              // topic objects by TOPICSTR, except for the empty one
-	bySubID   map[string]O              // in upper case
-	byProfile map[string]map[O]struct{} // authority records by profilePrefix
+	byTopic   map[string]O           // topic objects by TOPICSTR, except for the empty one
+	bySubID   map[string]O           // in upper case
+	byOwner   map[Key]map[O]struct{} // by ownerPrefix
 
 	nextQueueID atomic.Uint32
 	completer   completer
@@ -96,7 +96,7 @@ type Catalog[O Object] struct {
 // New returns an empty catalog.
 func New[O Object](host Host[O], o Options) *Catalog[O] {
 	c := &Catalog[O]{host: host, opt: o, byName: map[objdef.Class]map[string]O{}, byQueueID: map[store.QID]O{},
-		byTopic: map[string]O{}, bySubID: map[string]O{}, byProfile: map[string]map[O]struct{}{}}
+		byTopic: map[string]O{}, bySubID: map[string]O{}, byOwner: map[Key]map[O]struct{}{}}
 	c.nextQueueID.Store(1)
 	c.completer.start = o.Go
 	return c
@@ -225,6 +225,14 @@ func (c *Catalog[O]) List(pattern string, classes ...objdef.Class) (list []O) {
 func (c *Catalog[O]) AppendMatching(list []O, class objdef.Class, prefix string) []O {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
+	if isOwnerPrefix(class, prefix) {
+		for o := range c.byOwner[Key{class, prefix}] {
+			if o.entry().Def() != nil {
+				list = append(list, o)
+			}
+		}
+		return list
+	}
 	for name, o := range c.byName[class] {
 		if strings.HasPrefix(name, prefix) && o.entry().Def() != nil {
 			list = append(list, o)
@@ -243,8 +251,8 @@ func (c *Catalog[O]) Keys(class objdef.Class, prefix string) []Key {
 func (c *Catalog[O]) unsortedKeys(class objdef.Class, prefix string) (keys []Key) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if class == objdef.ClassAuthrec && prefix != "" && prefix == profilePrefix(prefix) {
-		for o := range c.byProfile[prefix] {
+	if isOwnerPrefix(class, prefix) {
+		for o := range c.byOwner[Key{class, prefix}] {
 			keys = append(keys, o.entry().Key())
 		}
 		return keys
@@ -266,12 +274,26 @@ func (c *Catalog[O]) AuthorityKeys(k Key) []Key {
 	return c.Keys(objdef.ClassAuthrec, objectType+objdef.KeySep+k.Name+objdef.KeySep)
 }
 
-// profilePrefix returns the object type and profile that begin an authority record's name, or "".
-func profilePrefix(name string) string {
-	if parts := strings.SplitN(name, objdef.KeySep, 3); len(parts) == 3 {
-		return strings.TrimSuffix(name, parts[2])
+// ownerPrefix returns the start of a name that says to what the object belongs: the object type and profile of an authority
+// record, or the flow of a node or wire. It is "" for other objects.
+func ownerPrefix(class objdef.Class, name string) string {
+	var count int
+	switch class {
+	case objdef.ClassAuthrec:
+		count = 2
+	case "FNODE", "FWIRE":
+		count = 1
+	default:
+		return ""
+	}
+	if parts := strings.SplitN(name, objdef.KeySep, count+1); len(parts) > count {
+		return strings.TrimSuffix(name, parts[count])
 	}
 	return ""
+}
+
+func isOwnerPrefix(class objdef.Class, prefix string) bool {
+	return prefix != "" && prefix == ownerPrefix(class, prefix)
 }
 
 func subID(d *objdef.Def) string { return strings.ToUpper(d.Get("SUBID")) }
@@ -284,12 +306,11 @@ func (c *Catalog[O]) insertLocked(k Key) O {
 		c.byName[k.Class] = map[string]O{}
 	}
 	c.byName[k.Class][k.Name] = o
-	if k.Class == objdef.ClassAuthrec {
-		profile := profilePrefix(k.Name)
-		if c.byProfile[profile] == nil {
-			c.byProfile[profile] = map[O]struct{}{}
+	if owner := (Key{k.Class, ownerPrefix(k.Class, k.Name)}); owner.Name != "" {
+		if c.byOwner[owner] == nil {
+			c.byOwner[owner] = map[O]struct{}{}
 		}
-		c.byProfile[profile][o] = struct{}{}
+		c.byOwner[owner][o] = struct{}{}
 	}
 	return o
 }
@@ -317,14 +338,13 @@ func (c *Catalog[O]) removeLocked(o O) {
 	e := o.entry()
 	deleteIf(c.byName[e.Class], e.Name, o)
 	deleteIf(c.byQueueID, e.queueID, o)
-	switch d := e.Def(); {
-	case e.Class == objdef.ClassSub && d != nil:
+	if d := e.Def(); e.Class == objdef.ClassSub && d != nil {
 		deleteIf(c.bySubID, subID(d), o)
-	case e.Class == objdef.ClassAuthrec:
-		profile := profilePrefix(e.Name)
-		delete(c.byProfile[profile], o)
-		if len(c.byProfile[profile]) == 0 {
-			delete(c.byProfile, profile)
+	}
+	if owner := (Key{e.Class, ownerPrefix(e.Class, e.Name)}); owner.Name != "" {
+		delete(c.byOwner[owner], o)
+		if len(c.byOwner[owner]) == 0 {
+			delete(c.byOwner, owner)
 		}
 	}
 }
