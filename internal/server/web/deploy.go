@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -25,10 +24,10 @@ func (s *Server) postDeploy(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9107E", "this queue manager has no message flows")
 	}
 	var request deploy.Request
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxDiffRequest))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&request); err != nil {
-		return exchange.Refuse("MQWB9103E", "the body must be a JSON object with scripts, each with a name and a text in base64: %v", err)
+	body := &scriptsBody{quota: s.scripts}
+	defer body.release()
+	if err := body.decode(w, r, &request, "a JSON object with scripts"); err != nil {
+		return err
 	}
 	c, err := s.commandSession(r, "qmgrd flow deploy")
 	if err != nil {

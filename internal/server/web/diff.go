@@ -1,7 +1,6 @@
 package web
 
 import (
-	"encoding/json"
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
@@ -9,19 +8,16 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// maxDiffRequest leaves room for the base64 encoding of the scripts.
-const maxDiffRequest = diff.MaxInput / 2 * 3
-
 // postDiff serves qmgrd diff. --drift has its own path, so that an earlier release refuses it instead of reporting no differences.
 func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Diff == nil {
 		return exchange.Refuse("MQWB9104E", "this server cannot compare scripts")
 	}
 	var scripts []diff.Script
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxDiffRequest))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&scripts); err != nil {
-		return exchange.Refuse("MQWB9103E", "the body must be a JSON array of scripts, each with a name and a text in base64: %v", err)
+	body := &scriptsBody{quota: s.scripts}
+	defer body.release()
+	if err := body.decode(w, r, &scripts, "a JSON array of scripts"); err != nil {
+		return err
 	}
 	compare := s.opt.Diff.Predict
 	if r.URL.Path == api.DriftPath {

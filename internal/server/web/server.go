@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -104,6 +105,8 @@ type Options struct {
 
 // Server is the HTTP door of one manager.
 type Server struct {
+	scripts *membudget.Quota // see scriptsBody
+
 	successor atomic.Pointer[func(context.Context) *Server] // see ForwardTo
 
 	opt     Options
@@ -129,7 +132,7 @@ type Server struct {
 
 // New makes the door; Serve opens it.
 func New(o Options) *Server {
-	s := &Server{opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
+	s := &Server{scripts: newScriptsQuota(), opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
 		slots: make(chan struct{}, exchange.MaxRequests), urgent: make(chan struct{}, maxUrgent),
 		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
