@@ -8,37 +8,40 @@ import (
 	"strings"
 )
 
-const (
-	textColor  = "#1f2933"
-	wireColor  = "#52606d"
-	errorColor = "#b42318"
+// Theme has the colors of a drawing.
+type Theme struct{ background, text, wire, failure, queueNode, aggregationNode, otherNode string }
+
+// Themes for light and dark pages.
+var (
+	Light = Theme{"#fff", "#1f2933", "#52606d", "#b42318", "#e3effd", "#fdf1d6", "#f1f3f5"}
+	Dark  = Theme{"#1a212d", "#e4e9f1", "#9ba8bb", "#ff8f8a", "#1d3353", "#43361a", "#283141"}
 )
 
 // SVG draws the flow. The image has no scripts, style sheets or external references, and all names are escaped.
-func (f *Flow) SVG() []byte {
+func (f *Flow) SVG(t Theme) []byte {
 	l := arrange(f)
 	var b bytes.Buffer
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img" `+
-		`font-family="sans-serif" font-size="11" fill="%s">`+"\n", l.width, l.height, textColor)
+		`font-family="sans-serif" font-size="11" fill="%s">`+"\n", l.width, l.height, t.text)
 	fmt.Fprintf(&b, "<title>Message flow %s</title>\n", escape(f.Name))
-	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="#fff"/>`+"\n", l.width, l.height)
+	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="%s"/>`+"\n", l.width, l.height, t.background)
 	writeText(&b, margin, margin+14, `font-size="15" font-weight="bold"`, f.Name+" ("+f.Status+")")
 	for _, from := range l.nodes {
 		for i, r := range from.out {
-			writeWire(&b, r, from.x()+nodeWidth, from.middle()+i*portGap-(len(from.out)-1)*portGap/2)
+			t.writeWire(&b, r, from.x()+nodeWidth, from.middle()+i*portGap-(len(from.out)-1)*portGap/2)
 		}
 	}
 	for _, n := range l.nodes {
-		writeNode(&b, n)
+		t.writeNode(&b, n)
 	}
 	b.WriteString("</svg>\n")
 	return b.Bytes()
 }
 
-func writeWire(b *bytes.Buffer, r *route, x, y int) {
-	color := wireColor
+func (t Theme) writeWire(b *bytes.Buffer, r *route, x, y int) {
+	color := t.wire
 	if r.FromTerminal == "FAILURE" || r.FromTerminal == "CATCH" {
-		color = errorColor
+		color = t.failure
 	}
 	fmt.Fprintf(b, `<g class="wire" fill="%s"><title>%s</title>`+"\n", color,
 		escape(fmt.Sprintf("%s %s to %s %s: %s", r.From, r.FromTerminal, r.To, r.ToTerminal, count(r.Messages, "message"))))
@@ -60,16 +63,17 @@ func writeWire(b *bytes.Buffer, r *route, x, y int) {
 	fmt.Fprintf(b, ` H%d"/><path d="M%[1]d %d l-8 -4 v8 z"/></g>`+"\n", tip, y)
 }
 
-func writeNode(b *bytes.Buffer, at *box) {
+func (t Theme) writeNode(b *bytes.Buffer, at *box) {
 	n, x := at.node, at.x()
 	detail := cmp.Or(n.Queue, n.Module, n.Aggregate, n.Folder, n.Label)
-	stroke, counts := wireColor, count(n.Messages, "message")
+	stroke, counts := t.wire, count(n.Messages, "message")
 	if n.Exceptions > 0 {
-		stroke, counts = errorColor, counts+", "+count(n.Exceptions, "error")
+		stroke, counts = t.failure, counts+", "+count(n.Exceptions, "error")
 	}
 	fmt.Fprintf(b, `<g class="node" data-node="%s"><title>%s</title>`+"\n", escape(n.Name),
 		escape(strings.TrimSpace(n.Name+"\n"+detail+"\n"+n.Description)))
-	fmt.Fprintf(b, `<rect x="%d" y="%d" width="%d" height="%d" rx="6" fill="%s" stroke="%s"/>`+"\n", x, at.y, nodeWidth, at.height, fill(n.Type), stroke)
+	fmt.Fprintf(b, `<rect x="%d" y="%d" width="%d" height="%d" rx="6" fill="%s" stroke="%s"/>`+"\n", x, at.y, nodeWidth, at.height,
+		t.fill(n.Type), stroke)
 	writeText(b, x+8, at.y+18, `font-weight="bold"`, shorten(n.Name, 21))
 	writeText(b, x+8, at.y+34, `font-size="10"`, n.Type)
 	writeText(b, x+8, at.y+49, `font-size="10"`, shorten(detail, 25))
@@ -83,14 +87,14 @@ func writeNode(b *bytes.Buffer, at *box) {
 	b.WriteString("</g>\n")
 }
 
-func fill(nodeType string) string {
+func (t Theme) fill(nodeType string) string {
 	switch {
 	case strings.HasPrefix(nodeType, "MQ"):
-		return "#e3effd"
+		return t.queueNode
 	case strings.HasPrefix(nodeType, "AGG"):
-		return "#fdf1d6"
+		return t.aggregationNode
 	}
-	return "#f1f3f5"
+	return t.otherNode
 }
 
 func writeText(b *bytes.Buffer, x, y int, attributes, text string) {

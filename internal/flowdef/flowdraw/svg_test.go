@@ -15,7 +15,7 @@ func TestSVGShowsCountsAndEscapesText(t *testing.T) {
 	var image struct {
 		Texts []string `xml:"g>text"`
 	}
-	if err := xml.Unmarshal(f.SVG(), &image); err != nil {
+	if err := xml.Unmarshal(f.SVG(Light), &image); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{`"A"`, "<b>&", "7 messages, 1 error", "OUT 6"} {

@@ -148,8 +148,12 @@ func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	theme := flowdraw.Light
+	if r.URL.Query().Get("theme") == "dark" {
+		theme = flowdraw.Dark
+	}
 	w.Header().Set("Content-Type", "image/svg+xml")
-	_, _ = w.Write(flow.SVG()) // fails only if the browser has gone
+	_, _ = w.Write(flow.SVG(theme)) // fails only if the browser has gone
 	return nil
 }
 

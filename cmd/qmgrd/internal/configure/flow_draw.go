@@ -26,9 +26,9 @@ func flowDrawCommand(e *cli.Env) *cobra.Command {
 				return err
 			}
 			if file != "" {
-				return os.WriteFile(file, flow.SVG(), 0o666)
+				return os.WriteFile(file, flow.SVG(flowdraw.Light), 0o666)
 			}
-			_, err = e.MessageOutput(false).Write(flow.SVG())
+			_, err = e.MessageOutput(false).Write(flow.SVG(flowdraw.Light))
 			return err
 		},
 	}
