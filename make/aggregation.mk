@@ -1,4 +1,4 @@
-.PHONY: demo-aggregation crash-aggregation bench-aggregation bench-deploy e2e-aggregation
+.PHONY: demo-aggregation crash-aggregation bench-aggregation bench-deploy bench-workspace e2e-aggregation
 CRASH_TARGETS += crash-aggregation
 BENCH_TARGETS += bench-aggregation
 E2E_TARGETS += e2e-aggregation
@@ -9,7 +9,7 @@ AGGREGATIONS ?= 100000
 demo-aggregation: build ## aggregate a four-leg booking, with a timeout, a late reply and a kill -9
 	@PATH='$(abspath $(BIN))':"$$PATH" examples/aggregation/demo.sh
 
-crash-aggregation: ## kill aggregating flows 500 times, and run 10,000 bookings through 50 deployments
+crash-aggregation: ## kill aggregating flows 500 times, and redeploy the booking flows 50 times and a workspace of 200 flows 10 times
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/flow
 
 bench-aggregation: ## measure flows with many open aggregations, and with large messages
@@ -18,6 +18,9 @@ bench-aggregation: ## measure flows with many open aggregations, and with large 
 
 bench-deploy: ## measure the pause of a deployment, and the rate of bookings beside the previous release
 	$(GO) test -run '^$$' -bench 'Deployment|Bookings' -benchtime 1x ./internal/flow
+
+bench-workspace: ## measure the start of 200 flows on a shared library, and ten times the flows, nodes and ESQL
+	$(GO) test -run '^$$' -bench 'Workspace|Tenfold' -benchtime 1x -timeout 30m ./internal/flow
 
 e2e-aggregation:
 	e2e/aggregation

@@ -353,6 +353,20 @@ test('a flow is drawn with its counts', async () => {
   assert.ok(await page.locator('main img').evaluate(async img => img instanceof HTMLImageElement && (await img.decode(), img.naturalWidth > 300)));
 });
 
+test('an aggregation has a row with its late folders', async () => {
+  await open(page, 'flows');
+  await see(page, '[aria-label=Aggregations] tr', 'BOOKING', 'FANIN', 'TAXI (1)');
+});
+
+test('the drawing of a flow follows the theme', async () => {
+  for (const colorScheme of /** @type {const} */ (['dark', 'light'])) {
+    await page.emulateMedia({ colorScheme });
+    await open(page, 'flow?name=FANIN');
+    const source = await page.locator(`main img[src*="theme=${colorScheme}"]`).evaluate(img => /** @type {HTMLImageElement} */ (img).src);
+    assert.equal((await (await page.request.get(source)).text()).includes('fill="#fff"'), colorScheme === 'light');
+  }
+});
+
 test('markup stays text', async () => {
   /** @param {string} selector */
   const literal = async selector => {

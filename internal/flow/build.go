@@ -23,7 +23,7 @@ var findingLevels = map[graph.Severity]zerolog.Level{
 // startFlow validates a flow and, if there is no error, starts it. The caller holds e.admin.
 func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
 	p := e.prepare(d)
-	p.checkAgainst(e.activeFlows())
+	p.checkAgainst(onlyActive(e.relatedFlows(p.flow)))
 	p.attach(ctx)
 	p.launch()
 	return p.found
@@ -38,26 +38,27 @@ type prepared struct {
 
 // prepare compiles and validates a flow. It reads only definitions, and changes nothing.
 func (e *Engine) prepare(d *objdef.Def) *prepared {
-	modules, found := e.link(d, "")
-	p := e.prepareWith(d, modules, found)
-	p.sources = map[string]string{}
-	for _, source := range e.qm.Definitions("*", graph.ClassESQL) {
-		if linksESQL(d, source.Name) {
-			p.sources[source.Name] = digestOf(source)
-		}
+	f := e.newFlow(d)
+	if !f.runsESQL() {
+		return f.prepareWith(&library{Program: &esql.Program{}}, nil)
 	}
-	return p
+	return f.prepareWith(e.link(d, ""))
 }
 
-func (e *Engine) prepareWith(d *objdef.Def, modules *esql.Program, found graph.Findings) *prepared {
-	f := e.newFlow(d)
+func (f *flow) runsESQL() bool {
+	return slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Attrs["MODULE"] != "" })
+}
+
+func (f *flow) prepareWith(modules *library, found graph.Findings) *prepared {
+	e := f.engine
 	f.modules = modules
 	found = append(found, f.graph.Validate(graph.Options{FindModule: modules.Find, Compat: e.compat})...)
 	for _, n := range f.graph.Nodes {
-		if err := f.implement(f.nodes[n.Name], modules, &found); err != nil {
+		if err := f.implement(f.nodes[n.Name], &found); err != nil {
 			found.Errorf(n.Name, "%v", err)
 		}
 	}
+	f.needsBLOB = f.needsBLOB && !slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Type == "RESETCD" })
 	f.checkInputs(&found)
 	f.checkReplyQueues(&found)
 	for _, b := range f.bindings {
@@ -133,29 +134,8 @@ func (e *Engine) parts(flow string, class objdef.Class) []*objdef.Def {
 	return e.qm.Definitions(graph.Key(flow, "*"), class)
 }
 
-// link compiles the ESQL objects that a flow uses, except the one named by without.
-func (e *Engine) link(flow *objdef.Def, without string) (*esql.Program, graph.Findings) {
-	var sources []esql.Source
-	var found graph.Findings
-	for _, d := range e.qm.Definitions("*", graph.ClassESQL) {
-		if d.Name == without || !linksESQL(flow, d.Name) {
-			continue
-		}
-		source, _, err := sourceOf(d)
-		if err != nil {
-			found.Errorf("", "ESQL(%s): %v", d.Name, err)
-		}
-		sources = append(sources, source)
-	}
-	return esql.Link(sources, esql.Options{Lenient: true}), found
-}
-
-func linksESQL(flow *objdef.Def, name string) bool {
-	return slices.ContainsFunc(objdef.Items(cmp.Or(flow.Get("ESQL"), "*")), func(p string) bool { return objdef.Generic(p, name) })
-}
-
 // implement gives a node the behaviour of its type.
-func (f *flow) implement(n *node, modules *esql.Program, found *graph.Findings) (err error) {
+func (f *flow) implement(n *node, found *graph.Findings) (err error) {
 	switch n.Type {
 	case "MQINPUT":
 		f.inputs = append(f.inputs, newInput(f, n))
@@ -164,11 +144,9 @@ func (f *flow) implement(n *node, modules *esql.Program, found *graph.Findings) 
 	case "MQGET":
 		n.in = newGetter(n).handle
 	case "COMPUTE", "FILTER":
-		module, _ := modules.Find(n.Get("MODULE")) // validation has reported an error
+		module, _ := f.modules.Find(n.Get("MODULE")) // validation has reported an error
 		n.in = newProgram(n, module).handle
-		if module != nil && module.NeedsBLOB() {
-			f.needsBLOB = !slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Type == "RESETCD" })
-		}
+		f.needsBLOB = f.needsBLOB || module != nil && module.NeedsBLOB()
 	case "AGGRCTL":
 		n.in = (&fanOut{binding: f.bind(n), override: n.location("TMOLOC")}).handle
 	case "AGGRREQ":

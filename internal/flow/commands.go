@@ -83,7 +83,8 @@ func (e *Engine) startCommand(r *executor.Request) *attr.Reply {
 	}
 	e.markFinished(o.Name)
 	reply := findingsReply(e.startFlow(r.Context(), o.Def()))
-	reply.Msgs = append(reply.Msgs, e.warnOfStalled(func(s stalled) bool { return !e.definesFanIn(s.aggregate) })...)
+	definesFanIn := e.fanInCheck()
+	reply.Msgs = append(reply.Msgs, e.warnOfStalled(func(s stalled) bool { return !definesFanIn(s.aggregate) })...)
 	if !reply.Failed() {
 		reply.Msgs = append(reply.Msgs, r.Success(fmt.Sprintf("flow %s started.", o.Name)).Msgs...)
 	}
@@ -107,5 +108,5 @@ func (e *Engine) stopCommand(r *executor.Request) *attr.Reply {
 	if !finished {
 		return r.Success(fmt.Sprintf("flow %s is stopping.", name))
 	}
-	return command.WithWarnings(stopped, e.warnOfStalled(func(s stalled) bool { return s.hasFanInAmong([]*flow{f}) }))
+	return command.WithWarnings(stopped, e.warnOfStalled(func(s stalled) bool { return s.hasFanIn(rosterOf(f).fanIn) }))
 }

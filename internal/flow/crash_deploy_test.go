@@ -3,7 +3,6 @@ package flow_test
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -34,7 +33,7 @@ func (s server) tryDeploy(script string) (report deploy.Report, err error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return report, errors.New(response.Status)
+		return report, api.ReadFailure(response)
 	}
 	err = json.NewDecoder(response.Body).Decode(&report)
 	return report, err

@@ -29,6 +29,15 @@ type editor struct {
 	owner   string                   // the flow that is changed, if any
 	title   string                   // the object, for messages
 	changes map[qmgr.Key]*objdef.Def // nil deletes
+	wires   wireCount                // of the flow after the command, if known
+}
+
+// wireCount saves each DEFINE FWIRE of a script from reading all earlier ones. It holds for one definition of a flow, because every
+// change of a part replaces that.
+type wireCount struct {
+	flow      *objdef.Def
+	count     int
+	lastOrder int64
 }
 
 func (e *Engine) edit(r *executor.Request) *attr.Reply {
@@ -39,6 +48,7 @@ func (e *Engine) edit(r *executor.Request) *attr.Reply {
 		return ignoreMissing(r, refusal, ed.title)
 	}
 	e.forget(ed.owner)
+	e.lastWires = ed.wires
 	return ed.submit()
 }
 
@@ -72,7 +82,12 @@ func (ed *editor) plan() *attr.Reply {
 		if refusal != nil {
 			return refusal
 		}
-		ed.put(flow.Def().Clone())
+		next := flow.Def().Clone()
+		ed.put(next)
+		if ed.lastWires.flow == flow.Def() && ed.cmd.Verb == "DEFINE" {
+			ed.wires = ed.lastWires
+			ed.wires.flow = next
+		}
 	}
 	old, refusal := ed.request.Find(ed.key.Class, ed.key.Name)
 	switch define := ed.cmd.Verb == "DEFINE"; {
@@ -108,7 +123,7 @@ func (ed *editor) runs(flow string) bool {
 func (ed *editor) checkUnused() *attr.Reply {
 	for _, d := range ed.qm.Definitions("*", graph.ClassFlow) {
 		f := ed.flow(d.Name)
-		if f == nil || !ed.runs(d.Name) {
+		if f == nil || !ed.runs(d.Name) || !f.runsESQL() || !linksESQL(d, ed.key.Name) {
 			continue
 		}
 		before, _ := ed.link(d, "")
@@ -212,23 +227,33 @@ func (ed *editor) placeWire(d *objdef.Def) *attr.Reply {
 			return rejectf("wire from %s to %s: node %s is not in flow %s", d.Get("FROM"), d.Get("TO"), name, ed.owner)
 		}
 	}
-	wires, last := ed.request.Manager().Catalog().Keys(graph.ClassWire, graph.Key(ed.owner, "")), int64(0)
-	if len(wires) >= graph.MaxWires {
+	if ed.wires.flow == nil {
+		ed.wires = ed.countWires()
+	}
+	if ed.wires.count >= graph.MaxWires {
 		return rejectf("a flow can have at most %d wires", graph.MaxWires)
 	}
-	for _, key := range wires {
-		if wire := ed.definition(key.Class, key.Name); wire != nil {
-			last = max(last, wire.Int("DEFORDER"))
-		}
+	if ed.definition(graph.ClassWire, d.Name) == nil {
+		ed.wires.count++
 	}
-	d.Set("DEFORDER", itoa(last+1))
+	ed.wires.lastOrder++
+	d.Set("DEFORDER", itoa(ed.wires.lastOrder))
 	return nil
+}
+
+func (ed *editor) countWires() wireCount {
+	wires := ed.parts(ed.owner, graph.ClassWire)
+	c := wireCount{flow: ed.changes[qmgr.Key{Class: graph.ClassFlow, Name: ed.owner}], count: len(wires)}
+	for _, wire := range wires {
+		c.lastOrder = max(c.lastOrder, wire.Int("DEFORDER"))
+	}
+	return c
 }
 
 // sourceOf returns the decoded source of an ESQL object, and the file as it was sent.
 func sourceOf(d *objdef.Def) (esql.Source, []byte, error) {
 	file, err := mqsc.UnescapeSource(d.Get("SOURCE"))
-	return esql.Source{File: cmp.Or(d.Get("SRCFILE"), d.Name), Text: []byte(textfile.Normalize(file))}, file, err
+	return esql.Source{File: fileNameOf(d), Text: []byte(textfile.Normalize(file))}, file, err
 }
 
 // compile checks the syntax of an ESQL object and fills its read-only attributes.
@@ -237,14 +262,15 @@ func (ed *editor) compile(d *objdef.Def) *attr.Reply {
 		return rejectf("file %s was not sent; runmqsc must be able to read it, and other tools must use SOURCE", d.Get("SRCFILE"))
 	}
 	source, file, err := sourceOf(d)
-	if err == nil {
-		err = esql.CheckSyntax(source)
-	}
 	if err != nil {
 		return rejectf("%v", err)
 	}
+	program := esql.Link([]esql.Source{source}, esql.Options{})
+	if err := program.SyntaxError(); err != nil {
+		return rejectf("%v", err)
+	}
 	var names []string
-	for _, module := range esql.Link([]esql.Source{source}, esql.Options{}).Modules() {
+	for _, module := range program.Modules() {
 		names = append(names, module.FullName())
 	}
 	d.Set("MODULES", strings.Join(names, attr.ListSep))

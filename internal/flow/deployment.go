@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
@@ -35,6 +36,8 @@ type deployment struct {
 	before   []*flow     // all that run now
 	after    []*flow     // all that will run
 	states   []deploy.Flow
+
+	fanInBefore, fanInAfter fanInFinder
 }
 
 // Deploy applies scripts to the flows. If it returns an error or a report that has Failed, the old flows run on.
@@ -114,9 +117,13 @@ func (e *Engine) storageOf(name string) (defines []string) {
 // affectedFlows returns the flows to stop, change or start. Those that the scripts stop come first, in their order.
 func (d *deployment) affectedFlows() (names []string) {
 	affected := map[string]bool{}
+	var sources []string
 	for key := range d.Changes {
-		if key.Class == graph.ClassFlow {
+		switch key.Class {
+		case graph.ClassFlow:
 			affected[key.Name] = true
+		case graph.ClassESQL:
+			sources = append(sources, key.Name)
 		}
 	}
 	for name := range d.Runs {
@@ -125,53 +132,56 @@ func (d *deployment) affectedFlows() (names []string) {
 		}
 	}
 	for _, f := range d.before {
-		if d.changesWhatItUses(f) {
+		if d.changesWhatItUses(f, sources) {
 			affected[f.graph.Name] = true
 		}
 	}
+	listed := map[string]bool{}
 	for _, name := range slices.Concat(d.Stops, slices.Sorted(maps.Keys(affected))) {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
+		if !listed[name] {
+			listed[name], names = true, append(names, name)
 		}
 	}
 	return names
 }
 
-// changesWhatItUses reports whether the deployment changes the ESQL or an aggregation policy of a running flow.
-func (d *deployment) changesWhatItUses(f *flow) bool {
-	runsESQL := slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Get("MODULE") != "" })
-	for key, next := range d.Changes {
-		switch key.Class {
-		case graph.ClassESQL:
-			if runsESQL && linksESQL(f.def, key.Name) && f.sources[key.Name] != digestOf(next) {
-				return true
-			}
-		case graph.ClassPolicy:
-			if slices.ContainsFunc(f.bindings, func(b *binding) bool { return key.Name == b.name || key.Name == "DEFAULT" }) {
-				return true
-			}
+// changesWhatItUses reports whether the deployment changes the ESQL or an aggregation policy of a running flow. sources names the
+// ESQL objects that the scripts define or delete.
+func (d *deployment) changesWhatItUses(f *flow, sources []string) bool {
+	changes := func(class objdef.Class, name string) bool {
+		_, changed := d.Changes[qmgr.Key{Class: class, Name: name}]
+		return changed
+	}
+	if slices.ContainsFunc(f.bindings, func(b *binding) bool {
+		return changes(graph.ClassPolicy, b.name) || changes(graph.ClassPolicy, "DEFAULT")
+	}) {
+		return true
+	}
+	differs := func(name string) bool {
+		return digestOf(f.modules.sources[name]) != digestOf(d.Changes[qmgr.Key{Class: graph.ClassESQL, Name: name}])
+	}
+	return f.runsESQL() && slices.ContainsFunc(patternsOf(f.def), func(pattern string) bool {
+		if !strings.HasSuffix(pattern, "*") {
+			return changes(graph.ClassESQL, pattern) && differs(pattern)
 		}
-	}
-	return false
-}
-
-// digestOf identifies the source of an ESQL object. It is blank for nil.
-func digestOf(d *objdef.Def) string {
-	if d == nil {
-		return ""
-	}
-	return d.Get("SHA256")
+		return slices.ContainsFunc(sources, func(name string) bool { return objdef.Generic(pattern, name) && differs(name) })
+	})
 }
 
 // chooseFlows decides which flows stop and start, and compiles the new ones.
 func (d *deployment) chooseFlows() {
-	names := d.affectedFlows()
-	d.after = slices.DeleteFunc(slices.Clone(d.before), func(f *flow) bool { return slices.Contains(names, f.graph.Name) })
+	names, affected := d.affectedFlows(), map[string]bool{}
+	for _, name := range names {
+		affected[name] = true
+	}
+	d.after = slices.DeleteFunc(slices.Clone(d.before), func(f *flow) bool { return affected[f.graph.Name] })
 	for _, name := range names {
 		d.choose(name)
 	}
+	after := rosterOf(d.after...)
+	d.fanInBefore, d.fanInAfter = rosterOf(d.before...).fanIn, after.fanIn
 	for _, p := range d.starting {
-		p.checkAgainst(slices.DeleteFunc(slices.Clone(d.after), func(f *flow) bool { return f == p.flow }))
+		p.checkAgainst(after.related(p.flow))
 		d.report(p, graph.Error)
 	}
 }
@@ -221,11 +231,12 @@ func (d *deployment) objectTo(format string, args ...any) {
 
 // checkFanOuts objects to a fan-out that would lose its fan-in, or start without one being defined.
 func (d *deployment) checkFanOuts() {
+	willDefine := d.scratch.fanInCheck()
 	for _, f := range d.after {
 		for _, b := range f.bindings {
-			a, isNew := aggregate{b.name, b.prefix}, !slices.Contains(d.before, f)
-			stoppedFanIn := fanInAmong(d.after, a.name) == nil && d.scratch.definesFanIn(a)
-			if !a.hasFanInAmong(d.after) && (a.hasFanInAmong(d.before) || isNew && !stoppedFanIn) {
+			a, isNew := aggregate{b.name, b.prefix}, d.live.flow(f.graph.Name) != f
+			stoppedFanIn := d.fanInAfter(a.name) == nil && willDefine(a)
+			if !a.hasFanIn(d.fanInAfter) && (a.hasFanIn(d.fanInBefore) || isNew && !stoppedFanIn) {
 				d.objectTo("flow %s would open aggregations of %v, which would have no running fan-in", f.graph.Name, a)
 			}
 		}
@@ -234,8 +245,9 @@ func (d *deployment) checkFanOuts() {
 
 // checkOpenAggregations objects if open aggregations would lose their fan-in, even a stopped one.
 func (d *deployment) checkOpenAggregations() {
-	for _, s := range d.live.stalledWith(d.after) {
-		if s.hasFanInAmong(d.before) || d.live.definesFanIn(s.aggregate) && !d.scratch.definesFanIn(s.aggregate) {
+	defines, willDefine := d.live.fanInCheck(), d.scratch.fanInCheck()
+	for _, s := range d.live.stalledWith(d.fanInAfter) {
+		if s.hasFanIn(d.fanInBefore) || defines(s.aggregate) && !willDefine(s.aggregate) {
 			d.objectTo("%v would have no running fan-in; let them end, or use %s", s, s.moveCommand())
 		} else {
 			d.Add(false, "%s", s.advice())
@@ -264,7 +276,7 @@ func (d *deployment) attach(ctx context.Context) {
 func (d *deployment) endangered() (list []aggregate) {
 	for _, f := range d.retiring {
 		for _, fan := range f.fanIns {
-			if a := (aggregate{fan.name, fan.prefix}); !a.hasFanInAmong(d.after) {
+			if a := (aggregate{fan.name, fan.prefix}); !a.hasFanIn(d.fanInAfter) {
 				list = append(list, a)
 			}
 		}
@@ -283,7 +295,7 @@ func (d *deployment) switchOver(ctx context.Context, id auth.Identity) error {
 	}
 	defer d.pause()()
 	if stopFirst {
-		for _, s := range e.stalledWith(d.after) {
+		for _, s := range e.stalledWith(d.fanInAfter) {
 			if slices.Contains(endangered, s.aggregate) {
 				d.objectTo("%v have just arrived, and would have no running fan-in", s)
 			}
@@ -336,8 +348,7 @@ func (d *deployment) pause() (end func()) {
 // resume starts the old flows again, with the ESQL and the policies that they had.
 func (d *deployment) resume(ctx context.Context) {
 	for _, old := range slices.Backward(d.retiring) {
-		p := d.live.prepareWith(old.def, old.modules, nil)
-		p.sources = old.sources
+		p := d.live.newFlow(old.def).prepareWith(old.modules, nil)
 		for i, b := range old.bindings {
 			p.bindings[i].prefix, p.bindings[i].timeout, p.bindings[i].threads = b.prefix, b.timeout, b.threads
 		}

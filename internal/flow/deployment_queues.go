@@ -43,16 +43,15 @@ func (d *deployment) checkQueueNames(f *flow, inCluster bool) {
 }
 
 // checkReplyInputs objects if no flow would read a queue to which the replies of open aggregations may be on their way.
-func (d *deployment) checkReplyInputs(old *fanIn) {
+func (d *deployment) checkReplyInputs(old *fanIn, willRead map[string]bool) {
 	a := aggregate{old.name, old.prefix}
-	if !a.hasFanInAmong(d.after) {
+	if !a.hasFanIn(d.fanInAfter) {
 		return // see checkOpenAggregations
 	}
-	isOpen := d.live.countOpen(a) > 0
 	for _, in := range old.backlog.inputs {
 		switch queue := in.queue.name; {
-		case d.willRead(queue):
-		case isOpen:
+		case willRead[d.scratch.baseQueue(queue)]:
+		case d.live.countOpen(a) > 0:
 			d.objectTo("no flow would read queue %s, where open aggregations of %v expect replies; let them end first", queue, a)
 		default:
 			d.Add(false, "no flow will read replies for %v from queue %s", a, queue)
@@ -60,18 +59,19 @@ func (d *deployment) checkReplyInputs(old *fanIn) {
 	}
 }
 
-func (d *deployment) willRead(queue string) bool {
-	reads := func(in *input) bool { return d.scratch.baseQueue(in.queue.name) == d.scratch.baseQueue(queue) }
-	return slices.ContainsFunc(d.after, func(f *flow) bool { return slices.ContainsFunc(f.inputs, reads) })
-}
-
 func (d *deployment) checkQueues(inCluster bool) {
 	for _, p := range d.starting {
 		d.checkQueueNames(p.flow, inCluster)
 	}
+	willRead := map[string]bool{}
+	for _, f := range d.after {
+		for _, in := range f.inputs {
+			willRead[d.scratch.baseQueue(in.queue.name)] = true
+		}
+	}
 	for _, f := range d.retiring {
 		for _, fan := range f.fanIns {
-			d.checkReplyInputs(fan)
+			d.checkReplyInputs(fan, willRead)
 		}
 	}
 }

@@ -17,11 +17,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"weak"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -59,10 +61,14 @@ type Engine struct {
 	budget *budget
 	calls  callTable
 
+	compiler *esql.Compiler // shared with scratch copies
+
 	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
 	admin        invariants.Turn
-	startupEdits map[string]bool // the flows that start-up scripts have defined; nil after Autostart
-	singleEdits  map[string]bool // the flows that single commands have defined since the queue manager started
+	startupEdits map[string]bool       // the flows that start-up scripts have defined; nil after Autostart
+	singleEdits  map[string]bool       // the flows that single commands have defined since the queue manager started
+	lastGeneric  weak.Pointer[library] // saves sorting all ESQL objects for each flow with ESQL(*)
+	lastWires    wireCount
 
 	running    context.Context // ends when Stop is called
 	end        context.CancelFunc
@@ -72,6 +78,7 @@ type Engine struct {
 
 	mu       invariants.Mutex
 	flows    map[string]*flow    // the latest run of each flow
+	roster   roster              // of flows
 	storages map[string]*storage // by QPREFIX
 
 	owned []stalled // on a scratch copy: the live aggregations for which a fan-in was defined
@@ -86,6 +93,7 @@ func New(o Options) *Engine {
 	b := newBudget(cmp.Or(o.Memory, membudget.Limit()))
 	running, end := context.WithCancel(context.Background())
 	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
+		compiler: newCompiler(), roster: roster{},
 		flows: map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
 }
 
@@ -161,14 +169,23 @@ func (e *Engine) flow(name string) *flow {
 func (e *Engine) remember(f *flow) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.forgetLocked(f.graph.Name)
 	e.flows[f.graph.Name] = f
+	e.roster.add(f)
 }
 
 // forget drops the counters of a stopped flow whose definition changes.
 func (e *Engine) forget(name string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	delete(e.flows, name)
+	e.forgetLocked(name)
+}
+
+func (e *Engine) forgetLocked(name string) {
+	if f := e.flows[name]; f != nil {
+		e.roster.remove(f)
+		delete(e.flows, name)
+	}
 }
 
 func (e *Engine) allFlows() []*flow {
@@ -179,23 +196,9 @@ func (e *Engine) allFlows() []*flow {
 
 // activeFlows returns the flows that are running or stopping, in name order.
 func (e *Engine) activeFlows() []*flow {
-	flows := slices.DeleteFunc(e.allFlows(), func(f *flow) bool { return !f.active() })
+	flows := onlyActive(e.allFlows())
 	slices.SortFunc(flows, func(a, b *flow) int { return cmp.Compare(a.graph.Name, b.graph.Name) })
 	return flows
-}
-
-// fanInOf returns the running AGGREPLY node for an aggregate name, or nil.
-func (e *Engine) fanInOf(name string) *fanIn { return fanInAmong(e.activeFlows(), name) }
-
-func fanInAmong(flows []*flow, name string) *fanIn {
-	for _, f := range flows {
-		for _, fan := range f.fanIns {
-			if fan.name == name {
-				return fan
-			}
-		}
-	}
-	return nil
 }
 
 func (e *Engine) definition(class objdef.Class, name string) *objdef.Def {

@@ -39,3 +39,45 @@ func TestStoredRecordsAreNoPoisonMessages(t *testing.T) {
 		r.equal("storage queues are blamed", strings.Contains(r.findings(), "SYSTEM.BROKER"), false)
 	})
 }
+
+func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
+	answering := func(queue string) string { return "IN MQINPUT QNAME(" + queue + "); R MQREPLY; IN > R" }
+	scenario(t, "that reads the requests", func(r *rig) {
+		r.pair(60, 0)
+		r.flow("TAXI", answering("R.B"))
+		r.mqsc("STOP FLOW(TAXI)\nALTER FLOW(TAXI) AUTOSTART(NO)")
+		r.start()
+		r.reply("A")
+		r.pass(11)
+		r.mqsc("DISPLAY AGGRSTATUS(*) LATEFOLDER", "LATEFOLDER(B:1,C:1)")
+		r.contains(r.findings(), "flow TAXI Flow stopped aggregation T lacks folder B from queue R.B (0 timed out, 1 late); use START FLOW(",
+			"by folder: C:1}", "queue R.C No consumer")
+		r.reply("C")
+		r.pass(50)
+		r.contains(r.findings(), "(1 timed out, 0 late)")
+		for _, symptom := range []string{"Timed out", "Awaiting", "queue R.B No consumer"} {
+			r.equal(symptom, strings.Contains(r.findings(), symptom), false)
+		}
+		r.mqsc("START FLOW(TAXI)")
+		r.equal("a running flow is blamed", strings.Contains(r.findings(), "TAXI"), false)
+	})
+	scenario(t, "behind a running one", func(r *rig) {
+		r.pair(60, 0)
+		r.flow("ROUTER", "IN MQINPUT QNAME(R.B); OUT MQOUTPUT QNAME(HELD); ERR MQOUTPUT QNAME(GATE); IN > OUT; IN.CATCH > ERR")
+		r.flow("TAXI", answering("HELD"))
+		r.flow("ERRORS", answering("GATE"))
+		r.mqsc("STOP FLOW(TAXI)\nSTOP FLOW(ERRORS)")
+		r.start()
+		r.pass(11)
+		r.contains(r.findings(), "flow TAXI Flow stopped aggregation T lacks folder B from queue HELD")
+		r.equal("an idle flow is blamed", strings.Contains(r.findings(), "ERRORS"), false)
+	})
+	scenario(t, "that is the fan-in", func(r *rig) {
+		r.pair(60, 0)
+		r.mqsc("STOP FLOW(FI)")
+		r.start()
+		r.reply("A")
+		r.pass(11)
+		r.contains(r.findings(), "No fan-in flow FI is stopped", "its flow FI is stopped")
+	})
+}

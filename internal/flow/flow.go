@@ -30,8 +30,7 @@ type flow struct {
 	engine      *Engine
 	graph       *graph.Graph
 	def         *objdef.Def
-	modules     *esql.Program
-	sources     map[string]string // the digests of the ESQL objects in modules
+	modules     *library
 	application string
 	user        string // USERID
 	httpUsers   []string

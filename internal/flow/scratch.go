@@ -1,7 +1,6 @@
 package flow
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -13,17 +12,18 @@ import (
 // ScratchCommands returns the handlers that edit flows, and check their starts, on one executor.Scratch. They know which flows run now.
 func (e *Engine) ScratchCommands() []executor.Command {
 	scratch := e.newScratch()
-	e.mu.Lock()
-	scratch.flows = maps.Clone(e.flows)
-	e.mu.Unlock()
-	scratch.owned = slices.DeleteFunc(e.stalledWith(nil), func(s stalled) bool { return !e.definesFanIn(s.aggregate) })
+	for _, f := range e.allFlows() {
+		scratch.remember(f)
+	}
+	definesFanIn := e.fanInCheck()
+	scratch.owned = slices.DeleteFunc(e.stalledWith(noFanIn), func(s stalled) bool { return !definesFanIn(s.aggregate) })
 	return scratch.commandsOnCopy()
 }
 
 // newScratch returns an engine for a copy of the definitions. It starts no flow.
 func (e *Engine) newScratch() *Engine {
 	scratch := New(e.opt)
-	scratch.compat = e.compat
+	scratch.compat, scratch.compiler = e.compat, e.compiler
 	return scratch
 }
 
@@ -44,17 +44,16 @@ func (e *Engine) commandsOnCopy() (list []executor.Command) {
 // tryStart returns the errors of START FLOW for a flow that is defined. It cannot tell whether the storage queues can be loaded.
 func (e *Engine) tryStart(r *executor.Request) *attr.Reply {
 	name := r.Command().Name
-	running := slices.DeleteFunc(e.allFlows(), func(f *flow) bool {
-		return !r.Runs(qmgr.Key{Class: graph.ClassFlow, Name: f.graph.Name}, f.active())
-	})
-	if slices.Contains(running, e.flow(name)) {
+	stopped := func(f *flow) bool { return !r.Runs(qmgr.Key{Class: graph.ClassFlow, Name: f.graph.Name}, f.active()) }
+	if f := e.flow(name); f != nil && !stopped(f) {
 		return findingsReply(nil)
 	}
 	p := e.prepare(e.definition(graph.ClassFlow, name))
-	p.checkAgainst(running)
+	p.checkAgainst(slices.DeleteFunc(e.relatedFlows(p.flow), stopped))
 	e.remember(p.flow)
+	definesFanIn := e.fanInCheck()
 	for _, s := range e.owned {
-		if !e.definesFanIn(s.aggregate) {
+		if !definesFanIn(s.aggregate) {
 			r.Scratch().Doubt(s.String() + " would have no fan-in")
 		}
 	}

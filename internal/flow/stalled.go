@@ -1,10 +1,12 @@
 package flow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
@@ -23,8 +25,13 @@ func (a aggregate) String() string {
 	return fmt.Sprintf("AGGRNAME(%s)", a.name) + either(a.prefix == "", "", " under QPREFIX("+a.prefix+")")
 }
 
-func (a aggregate) hasFanInAmong(flows []*flow) bool {
-	fan := fanInAmong(flows, a.name)
+// fanInFinder returns the AGGREPLY node for an aggregate name among some flows, or nil.
+type fanInFinder func(name string) *fanIn
+
+func noFanIn(string) *fanIn { return nil }
+
+func (a aggregate) hasFanIn(find fanInFinder) bool {
+	fan := find(a.name)
 	return fan != nil && fan.prefix == a.prefix
 }
 
@@ -55,10 +62,10 @@ func (e *Engine) loadStorage(ctx context.Context) error {
 	return err
 }
 
-func (e *Engine) stalled() []stalled { return e.stalledWith(e.activeFlows()) }
+func (e *Engine) stalled() []stalled { return e.stalledWith(e.fanInOf) }
 
-// stalledWith returns what would be stalled if only these flows ran. It sees the storage queues that have been loaded.
-func (e *Engine) stalledWith(flows []*flow) (list []stalled) {
+// stalledWith returns what would be stalled with only these fan-ins. It sees the storage queues that have been loaded.
+func (e *Engine) stalledWith(find fanInFinder) (list []stalled) {
 	e.mu.Lock()
 	storages := maps.Clone(e.storages)
 	e.mu.Unlock()
@@ -68,8 +75,8 @@ func (e *Engine) stalledWith(flows []*flow) (list []stalled) {
 		if clearedOrDeleted && s.users.Load() == 0 {
 			continue
 		}
-		for _, c := range s.store.Counters() {
-			if a := (aggregate{c.Name, prefix}); c.Open+c.UnknownStored > 0 && !a.hasFanInAmong(flows) {
+		for _, c := range s.store.Occupied() {
+			if a := (aggregate{c.Name, prefix}); !a.hasFanIn(find) {
 				list = append(list, stalled{a, c.Open, c.UnknownStored})
 			}
 		}
@@ -79,7 +86,7 @@ func (e *Engine) stalledWith(flows []*flow) (list []stalled) {
 
 // countOpen returns the number of open aggregations, with or without a fan-in.
 func (e *Engine) countOpen(a aggregate) int64 {
-	for _, s := range e.stalledWith(nil) {
+	for _, s := range e.stalledWith(noFanIn) {
 		if s.aggregate == a {
 			return s.open
 		}
@@ -99,18 +106,34 @@ func (e *Engine) warnOfStalled(concerns func(stalled) bool) (warnings []attr.Mes
 }
 
 // collects reports whether a definition, which may be nil, is an AGGREPLY node for an aggregate name.
-func collects(d *objdef.Def, name string) bool {
-	return d != nil && d.Kind == "FNODE" && d.Get("NTYPE") == "AGGREPLY" && d.Get("AGGRNAME") == name
+func collects(d *objdef.Def, name string) bool { return isFanIn(d) && d.Get("AGGRNAME") == name }
+
+// definedFanIns returns, by aggregate name, the first flow that defines an AGGREPLY node for it.
+func (e *Engine) definedFanIns() map[string]string {
+	flows := map[string]string{}
+	for _, o := range e.qm.Catalog().AppendMatching(nil, graph.ClassNode, "") {
+		if d := o.Def(); isFanIn(d) {
+			name, flow := d.Get("AGGRNAME"), d.Get("FLOW")
+			flows[name] = min(cmp.Or(flows[name], flow), flow)
+		}
+	}
+	return flows
 }
 
-// definesFanIn reports whether a flow, once it is started, would end the aggregations.
-func (e *Engine) definesFanIn(a aggregate) bool {
-	prefix := ""
-	if policy := e.policyOf(a.name); policy != nil {
-		prefix = policy.Get("QPREFIX")
+func isFanIn(d *objdef.Def) bool {
+	return d != nil && d.Kind == "FNODE" && d.Get("NTYPE") == "AGGREPLY"
+}
+
+// fanInCheck returns a function that reports whether a flow, once it is started, would end the aggregations. It reads the nodes once.
+func (e *Engine) fanInCheck() func(aggregate) bool {
+	defined := sync.OnceValue(e.definedFanIns)
+	return func(a aggregate) bool {
+		prefix := ""
+		if policy := e.policyOf(a.name); policy != nil {
+			prefix = policy.Get("QPREFIX")
+		}
+		return prefix == a.prefix && defined()[a.name] != ""
 	}
-	nodes := e.qm.Definitions("*", graph.ClassNode)
-	return prefix == a.prefix && slices.ContainsFunc(nodes, func(d *objdef.Def) bool { return collects(d, a.name) })
 }
 
 // warnOfLostFanIns is for a command that deletes or renames AGGREPLY nodes. After DEFINE FLOW the script may define them again, so
@@ -134,7 +157,7 @@ func (e *Engine) LeaveWarnings(ctx context.Context) (warnings []string) {
 	if err := e.loadStorage(ctx); err != nil {
 		return []string{fmt.Sprintf("cannot look for open aggregations: %v", err)}
 	}
-	for _, s := range e.stalledWith(nil) {
+	for _, s := range e.stalledWith(noFanIn) {
 		if s.open > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s keeps %v, whose replies can no longer come through the group; "+
 				"start it, then let them time out or use %s", e.qm.Name(), s, s.moveCommand()))

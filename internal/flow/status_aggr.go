@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -28,13 +29,16 @@ func (e *Engine) displayAggregations(r *executor.Request) *attr.Reply {
 	}
 	var rows []row
 	for _, store := range stores {
+		backlogs := sync.OnceValue(func() map[string]*aggr.Backlog { return store.Backlogs(e.lateBefore(c)) })
 		for _, counters := range store.Counters() {
 			switch {
 			case !objdef.Generic(c.Name, counters.Name):
 			case command.ParamOf(c, "TYPE") == "OPEN":
 				rows = appendOpenRows(rows, c.Where, store, counters.Name)
+			case counters.Open == 0:
+				rows = append(rows, e.aggregateRow(store, counters, nil))
 			default:
-				rows = append(rows, e.aggregateRow(store, counters))
+				rows = append(rows, e.aggregateRow(store, counters, backlogs()[counters.Name]))
 			}
 		}
 	}
@@ -46,29 +50,32 @@ func (e *Engine) displayAggregations(r *executor.Request) *attr.Reply {
 	return reply
 }
 
-func (e *Engine) aggregateRow(store *aggr.Store, c aggr.Counters) row {
+// lateBefore is zero unless the command needs LATEFOLDER, which takes a pass over all requests.
+func (e *Engine) lateBefore(c *attr.Command) time.Time {
+	if asked := command.Select(c, nil, nil); !asked.All && !asked.Asked["LATEFOLDER"] {
+		return time.Time{}
+	}
+	return e.qm.Clock().Now().Add(-slowAggregation)
+}
+
+func (e *Engine) aggregateRow(store *aggr.Store, c aggr.Counters, backlog *aggr.Backlog) row {
 	now := e.qm.Clock().Now().UnixMilli()
-	oldest, stalled, pending := now, 0, int64(0)
-	store.Each(c.Name, func(s aggr.Status) {
-		pending += int64(max(0, s.Expect-s.Received-s.Lost))
-		if s.Created != 0 {
-			oldest = min(oldest, s.Created)
-		}
-		if s.State == "STALLED" {
-			stalled++
-		}
-	})
+	if backlog == nil {
+		backlog = &aggr.Backlog{Oldest: now}
+	}
+	stalled := backlog.Stalled
 	flow := "NONE"
 	if fan := e.fanInOf(c.Name); fan != nil && fan.store == store {
 		flow = fan.flow.graph.Name
 	} else {
-		stalled = int(c.Open)
+		stalled = c.Open
 	}
 	return row{
 		"AGGRNAME": c.Name, "TYPE": "SUMMARY", "FLOW": flow, "QPREFIX": store.Prefix(), "OPEN": itoa(c.Open),
 		"COMPLETED": itoa(c.Ended[aggr.Completed]), "TIMEDOUT": itoa(c.Ended[aggr.TimedOut]), "UNKSTORED": itoa(c.UnknownStored),
 		"UNKPROP": itoa(c.Ended[aggr.Unknown]), "POISON": itoa(c.Ended[aggr.Poisoned]), "STALLED": itoa(stalled),
-		"OLDEST": itoa((now - oldest) / 1000), "TMOQDEPTH": itoa(c.Timers), "TMOFOLDER": folderCounts(c.Missing), "PENDING": itoa(pending),
+		"OLDEST": itoa((now - backlog.Oldest) / 1000), "TMOQDEPTH": itoa(c.Timers), "TMOFOLDER": folderCounts(c.Missing),
+		"PENDING": itoa(backlog.Pending), "LATEFOLDER": folderCounts(backlog.Late),
 	}
 }
 

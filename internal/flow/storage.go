@@ -78,11 +78,9 @@ func (b *binding) checkStranded(l *lease, found *graph.Findings) {
 		if store == nil || store == b.store {
 			continue
 		}
-		for _, c := range store.Counters() {
-			if c.Name == b.name && c.Open+c.UnknownStored > 0 {
-				found.Warnf("QPREFIX", b.node.Name, "%d aggregations and %d unknown replies of %s are stored under QPREFIX('%s'), where they cannot end; "+
-					"restore that prefix until they have ended", c.Open, c.UnknownStored, b.name, store.Prefix())
-			}
+		if c := store.CountersOf(b.name); c.Open+c.UnknownStored > 0 {
+			found.Warnf("QPREFIX", b.node.Name, "%d aggregations and %d unknown replies of %s are stored under QPREFIX('%s'), where they cannot end; "+
+				"restore that prefix until they have ended", c.Open, c.UnknownStored, b.name, store.Prefix())
 		}
 	}
 }

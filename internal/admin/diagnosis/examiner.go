@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -49,6 +51,34 @@ type PubSub interface {
 type Flows interface {
 	Source
 	FailedFlows() []string
+	// StoppedReaders returns, by local queue, a stopped flow that would read it.
+	StoppedReaders() map[string]string
+}
+
+// FlowStopped is the problem of a flow for which aggregations wait.
+const FlowStopped = "Flow stopped"
+
+// blameStoppedFlows names the stopped flow of each queue without a consumer. If that flow has a finding, the queue needs none.
+func (e *Examiner) blameStoppedFlows(all []Finding) (list []Finding) {
+	if e.Flows == nil || !slices.ContainsFunc(all, func(f Finding) bool { return f.Problem == noConsumer }) {
+		return all
+	}
+	readers, reported := e.Flows.StoppedReaders(), map[string]bool{}
+	for _, f := range all {
+		if f.Problem == FlowStopped {
+			reported[f.Name] = true
+		}
+	}
+	for _, f := range all {
+		if flow := readers[f.Name]; flow != "" && f.Problem == noConsumer {
+			if reported[flow] {
+				continue
+			}
+			f.Cause = strings.TrimPrefix(f.Cause+"; its flow "+flow+" is stopped", "; ")
+		}
+		list = append(list, f)
+	}
+	return list
 }
 
 func (e *Examiner) ofFeatures(admin bool) (list []Finding) {

@@ -39,52 +39,99 @@ func (c *Counters) count(o *Outcome, now func() time.Time) {
 	}
 }
 
-// Awaited counts by folder the pending requests of the aggregations of a name that were created before a time.
-func (s *Store) Awaited(name string, before time.Time) map[string]int64 {
-	counts := map[string]int64{}
-	s.eachRequest(name, func(r request) {
-		if r.of.created < before.UnixMilli() {
-			counts[r.folder.Value()]++
+// Backlog describes the open aggregations of one name.
+type Backlog struct {
+	Pending, Stalled int64            // replies, and aggregations
+	Oldest           int64            // in Unix milliseconds
+	Late             map[string]int64 // the pending requests of late aggregations, by folder
+}
+
+// Backlogs returns those of all names that have open aggregations. One is late if it was created before a time, which may be zero.
+func (s *Store) Backlogs(lateBefore time.Time) map[string]*Backlog {
+	now, backlogs, anyLate := s.clock.Now().UnixMilli(), map[string]*Backlog{}, false
+	before := lateBefore.UnixMilli()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.aggregations {
+		b, status := backlogs[a.group.Name], a.status(now)
+		if b == nil {
+			b = &Backlog{Oldest: now, Late: map[string]int64{}}
+			backlogs[a.group.Name] = b
 		}
-	})
-	return counts
+		b.Pending += int64(max(0, status.Expect-status.Received-status.Lost))
+		if a.created != 0 {
+			b.Oldest = min(b.Oldest, a.created)
+		}
+		if status.State == "STALLED" {
+			b.Stalled++
+		}
+		anyLate = anyLate || a.created < before
+	}
+	if anyLate {
+		s.eachRequestLocked(func(r request) {
+			if b := backlogs[r.of.group.Name]; b != nil && r.of.created < before {
+				b.Late[r.folder.Value()]++
+			}
+		})
+	}
+	return backlogs
 }
 
 // AwaitedBy returns the folders of the pending requests of each aggregation of a name.
 func (s *Store) AwaitedBy(name string) map[mqi.ID][]string {
 	folders := map[mqi.ID][]string{}
-	s.eachRequest(name, func(r request) { folders[r.of.id] = append(folders[r.of.id], r.folder.Value()) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g := s.groups[name]; g != nil && g.Open > 0 {
+		s.eachRequestLocked(func(r request) {
+			if r.of.group == g {
+				folders[r.of.id] = append(folders[r.of.id], r.folder.Value())
+			}
+		})
+	}
 	return folders
 }
 
-func (s *Store) eachRequest(name string, visit func(request)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	g := s.groups[name]
-	if g == nil || g.Open == 0 {
-		return
-	}
+func (s *Store) eachRequestLocked(visit func(request)) {
 	for id, first := range s.requests {
-		if first.of.group == g {
-			visit(first)
-		}
+		visit(first)
 		for _, later := range s.duplicates[id] {
-			if later.of.group == g {
-				visit(later)
-			}
+			visit(later)
 		}
 	}
 }
 
+// CountersOf returns the counters of one aggregate name.
+func (s *Store) CountersOf(name string) Counters {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g := s.groups[name]; g != nil {
+		return g.Counters.clone()
+	}
+	return Counters{Name: name}
+}
+
+func (c Counters) clone() Counters {
+	c.Missing = maps.Clone(c.Missing)
+	return c
+}
+
+// Occupied is Counters for the names that have open aggregations or unknown replies.
+func (s *Store) Occupied() []Counters {
+	return s.countersWhere(func(c *Counters) bool { return c.Open+c.UnknownStored > 0 })
+}
+
 // Counters returns the counters of every aggregate name, sorted by name.
-func (s *Store) Counters() []Counters {
+func (s *Store) Counters() []Counters { return s.countersWhere(func(*Counters) bool { return true }) }
+
+func (s *Store) countersWhere(keep func(*Counters) bool) []Counters {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var list []Counters
 	for _, g := range s.groups {
-		c := g.Counters
-		c.Missing = maps.Clone(c.Missing)
-		list = append(list, c)
+		if keep(&g.Counters) {
+			list = append(list, g.Counters.clone())
+		}
 	}
 	slices.SortFunc(list, func(a, b Counters) int { return cmp.Compare(a.Name, b.Name) })
 	return list

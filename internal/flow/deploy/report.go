@@ -29,7 +29,12 @@ type Report struct {
 	Applied  int           `json:"applied"`         // commands for other objects, such as queues, which an error does not undo
 	Flows    []Flow        `json:"flows,omitempty"`
 	Pause    time.Duration `json:"pauseNanoseconds"` // from the first stop to the last start
+
+	unlistedErrors, unlistedWarnings int
 }
+
+// maxListed limits the errors of a report, and its warnings. One more entry counts the others.
+const maxListed = 1000
 
 // Flow is a flow that the deployment has changed.
 type Flow struct {
@@ -42,11 +47,16 @@ func (r *Report) Failed() bool { return len(r.Errors) > 0 }
 
 // Add adds an error, or else a warning.
 func (r *Report) Add(isError bool, format string, args ...any) {
-	list := &r.Warnings
+	list, unlisted := &r.Warnings, &r.unlistedWarnings
 	if isError {
-		list = &r.Errors
+		list, unlisted = &r.Errors, &r.unlistedErrors
 	}
-	*list = append(*list, fmt.Sprintf(format, args...))
+	if len(*list) < maxListed {
+		*list = append(*list, fmt.Sprintf(format, args...))
+		return
+	}
+	*unlisted++
+	*list = append((*list)[:maxListed], fmt.Sprintf("%d more are not listed", *unlisted))
 }
 
 func (r *Report) addNote(isError bool, note diff.Note, messages ...string) {

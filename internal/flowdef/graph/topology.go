@@ -68,21 +68,22 @@ func (g *Graph) ReplyInputs(node string) map[string]bool {
 
 // checkCycles allows a loop through an MQGET node, which ends when the queue is empty.
 func (t *topology) checkCycles(found *Findings) {
-	done := map[string]bool{}
+	done, onPath := map[string]bool{}, map[string]bool{}
 	var visit func(name string, path []string)
 	visit = func(name string, path []string) {
 		if done[name] || t.nodes[name].Type == "MQGET" {
 			return
 		}
-		if i := slices.Index(path, name); i >= 0 {
-			cycle := append(slices.Clone(path[i:]), name)
+		if onPath[name] {
+			cycle := append(slices.Clone(path[slices.Index(path, name):]), name)
 			slices.Reverse(cycle)
 			found.Errorf(name, "the wires form a cycle: %s", strings.Join(cycle, " -> "))
 			done[name] = true
 			return
 		}
+		onPath[name], path = true, append(path, name)
 		for _, w := range t.incoming[name] {
-			visit(w.From, append(path, name))
+			visit(w.From, path)
 		}
 		done[name] = true
 	}

@@ -189,8 +189,12 @@ func (g *Graph) checkUnique(found *Findings, ntype, key string) {
 }
 
 func (g *Graph) checkInputsAreWired(found *Findings) {
+	wired := map[Terminal]bool{}
+	for _, w := range g.Wires {
+		wired[Terminal{w.From, w.FromTerm}] = true
+	}
 	for _, n := range g.Nodes {
-		if n.Type == "MQINPUT" && !slices.ContainsFunc(g.Wires, func(w Wire) bool { return w.From == n.Name && w.FromTerm == "OUT" }) {
+		if n.Type == "MQINPUT" && !wired[Terminal{n.Name, "OUT"}] {
 			found.Infof(n.Name, "the OUT terminal is not wired, so every message got from %s is discarded", n.Get("QNAME"))
 		}
 	}

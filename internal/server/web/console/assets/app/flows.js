@@ -1,5 +1,5 @@
-// Message flows and their counts.
-import { display, queryString, session } from './api.js';
+// Message flows and aggregations, with their counts.
+import { display, displayIfPermitted, queryString, session } from './api.js';
 import { commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
 import { number } from './format.js';
@@ -25,13 +25,38 @@ const flowTable = flows => table('Flows', flows, [
     : commandButton('Stop flow', `STOP FLOW(${quote(f.flow)})`, { warning: 'Messages wait on its input queues until it is started again.' }))],
 ], 'No message flows found.');
 
+/** Shows a list of FOLDER:COUNT. @param {string} [list] */
+const folders = (list = '') => list.replace(/:(\d+)(,|$)/g, (_, count, comma) => ` (${number(Number(count))})${comma && ', '}`);
+
+/** Those that need attention come first. @param {Row[]} rows */
+function byUrgency(rows) {
+  /** @param {Row} a */
+  const urgency = a => [Number(a.stalled) > 0, a.latefolder, Number(a.timedout) > 0, true].findIndex(Boolean);
+  return rows.sort((a, b) => urgency(a) - urgency(b));
+}
+
+/** @param {Row[]} aggregations */
+const aggregationTable = aggregations => table('Aggregations', aggregations, [
+  ['Aggregation', a => (a.qprefix ? `${a.aggrname} (prefix ${a.qprefix})` : a.aggrname)],
+  ['Fan-in', a => (a.flow === 'NONE' ? statusBadge('STOPPED') : link('flow', { name: a.flow }, a.flow))],
+  counter('Open', 'open'), counter('Completed', 'completed'), counter('Timed out', 'timedout'),
+  ['Late folders', a => folders(a.latefolder)],
+  ['Missing at timeouts', a => folders(a.tmofolder)],
+], 'No aggregations.');
+
 /** @param {View} view */
 export function flowsView(view) {
-  const list = stack(), pager = new Pager();
-  view.show('Flows', list, pager.element);
-  pager.reload = view.poll(async () => {
-    const flows = await display('flstatus', '*', {}, ['all']);
-    return () => update(list, flowTable(pager.slice(flows)));
+  const list = stack(), pager = new Pager(), summary = stack(), summaryPager = new Pager('Aggregations'), ifPermitted = displayIfPermitted(new Set());
+  const aggregationSection = h('section', { class: 'stack', hidden: true }, h('h2', {}, 'Aggregations'), summary, summaryPager.element, h('h2', {}, 'Flows'));
+  for (const key of summaryPager.element.querySelectorAll('[data-key]')) key.removeAttribute('data-key'); // n and p page the flows
+  view.show('Flows', aggregationSection, list, pager.element);
+  pager.reload = summaryPager.reload = view.poll(async () => {
+    const [flows, aggregations] = await Promise.all([display('flstatus', '*', {}, ['all']), ifPermitted('aggrstatus', '*', {}, ['all'])]);
+    return () => {
+      aggregationSection.hidden = !aggregations.length;
+      update(summary, aggregationTable(summaryPager.slice(byUrgency(aggregations))));
+      update(list, flowTable(pager.slice(flows)));
+    };
   });
 }
 
@@ -46,7 +71,8 @@ export function flowView(view) {
     const [flows, nodes] = await Promise.all(['flow', 'node'].map(type => display('flstatus', name, { type }, ['all'])));
     return () => {
       frame.hidden = !session.admin || !flows.length;
-      if (!frame.hidden) drawing.src = `../qmgrd/flow.svg${queryString({ name, time: Date.now() })}`;
+      const theme = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
+      if (!frame.hidden) drawing.src = `../qmgrd/flow.svg${queryString({ name, theme, time: Date.now() })}`;
       update(status, flowTable(flows));
       update(list, table('Nodes', nodes, [
         ['Node', n => n.fnode], ['Type', n => n.ntype],

@@ -1,0 +1,89 @@
+package flow
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+)
+
+// StoppedReaders implements diagnosis.Flows.
+func (e *Engine) StoppedReaders() map[string]string {
+	readers := map[string]string{}
+	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
+		if e.flow(d.Name).active() {
+			continue
+		}
+		for _, node := range e.parts(d.Name, graph.ClassNode) {
+			if node.Get("NTYPE") == "MQINPUT" && !node.Yes("BROWSE") {
+				queue := e.baseQueue(node.Get("QNAME"))
+				readers[queue] = cmp.Or(readers[queue], d.Name)
+			}
+		}
+	}
+	return readers
+}
+
+// leg is one kind of request of an aggregation.
+type leg struct{ aggregate, folder string }
+
+// routes follows requests from queue to queue, as far as nodes name those.
+type routes struct {
+	engine   *Engine
+	requests map[leg][]string
+	running  map[string][]*flow // by input queue
+	stopped  map[string]string  // by input queue
+}
+
+func (e *Engine) newRoutes() *routes {
+	r := &routes{engine: e, requests: map[leg][]string{}, running: map[string][]*flow{}, stopped: e.StoppedReaders()}
+	if len(r.stopped) == 0 {
+		return r
+	}
+	for _, f := range e.allFlows() {
+		if len(f.bindings) > len(f.fanIns) {
+			for _, request := range f.graph.Requests() {
+				key := leg{request.Aggregate, request.Folder}
+				r.requests[key] = append(r.requests[key], request.Queue)
+			}
+		}
+	}
+	for _, f := range e.activeFlows() {
+		for _, in := range f.inputs {
+			if queue := e.baseQueue(in.queue.name); !in.node.Yes("BROWSE") {
+				r.running[queue] = append(r.running[queue], f)
+			}
+		}
+	}
+	return r
+}
+
+// stoppedFlowOf returns a stopped flow that the requests of a leg must pass, and its input queue. Beyond the first queue it needs
+// messages as evidence, because a running flow may send only its errors there.
+func (r *routes) stoppedFlowOf(l leg) (flow, queue string) {
+	pending, seen := slices.Sorted(slices.Values(r.requests[l])), map[string]bool{}
+	for i, direct := 0, len(pending); i < len(pending); i++ {
+		queue := r.engine.baseQueue(pending[i])
+		if seen[queue] {
+			continue
+		}
+		seen[queue] = true
+		if q := r.engine.localQueue(queue); r.stopped[queue] != "" && q != nil && q.Use().Inputs == 0 && (i < direct || q.CurrentDepth() > 0) {
+			return r.stopped[queue], queue
+		}
+		for _, f := range r.running[queue] {
+			if !slices.ContainsFunc(f.fanIns, func(fan *fanIn) bool { return fan.name == l.aggregate }) {
+				pending = append(pending, f.graph.OutputQueues()...)
+			}
+		}
+	}
+	return "", ""
+}
+
+// stoppedFanIns returns, by aggregate name, a flow that defines its AGGREPLY node and does not run.
+func (e *Engine) stoppedFanIns() map[string]string {
+	flows := e.definedFanIns()
+	maps.DeleteFunc(flows, func(_, flow string) bool { return e.flow(flow).active() })
+	return flows
+}
