@@ -355,7 +355,7 @@ test('a flow is drawn with its counts', async () => {
 
 test('an aggregation has a row with its late folders', async () => {
   await open(page, 'flows');
-  await see(page, '[aria-label=Aggregations] tr', 'BOOKING', 'FANIN', 'TAXI (1)');
+  await see(page, '[aria-label=Aggregations] tr', 'BOOKING', 'FANIN', 'Taxi (1)');
 });
 
 test('the drawing of a flow follows the theme', async () => {

@@ -69,7 +69,8 @@ func (r *routes) stoppedFlowOf(l leg) (flow, queue string) {
 			continue
 		}
 		seen[queue] = true
-		if q := r.engine.localQueue(queue); r.stopped[queue] != "" && q != nil && q.Use().Inputs == 0 && (i < direct || q.CurrentDepth() > 0) {
+		q := r.engine.localQueue(queue)
+		if r.stopped[queue] != "" && q != nil && q.Use().Inputs == 0 && (i < direct || q.CurrentDepth() > 0) {
 			return r.stopped[queue], queue
 		}
 		for _, f := range r.running[queue] {

@@ -79,8 +79,8 @@ func (b *binding) checkStranded(l *lease, found *graph.Findings) {
 			continue
 		}
 		if c := store.CountersOf(b.name); c.Open+c.UnknownStored > 0 {
-			found.Warnf("QPREFIX", b.node.Name, "%d aggregations and %d unknown replies of %s are stored under QPREFIX('%s'), where they cannot end; "+
-				"restore that prefix until they have ended", c.Open, c.UnknownStored, b.name, store.Prefix())
+			found.Warnf("QPREFIX", b.node.Name, "%d aggregations and %d unknown replies of %s are stored under QPREFIX('%s'), "+
+				"where they cannot end; restore that prefix until they have ended", c.Open, c.UnknownStored, b.name, store.Prefix())
 		}
 	}
 }

@@ -81,7 +81,8 @@ func (w workspace) flows() string {
 		named := strings.NewReplacer("@", fmt.Sprint("S", i)).Replace
 		script.WriteString(workspaceFlow(named("@_IN"), resultStatements,
 			named("IN MQINPUT QNAME(@.REPLY); AGG AGGREPLY AGGRNAME(@); OUT MQOUTPUT QNAME(DONE); IN > AGG > M > OUT")))
-		script.WriteString(workspaceFlow(named("@_OUT"), requestStatements, named(`IN MQINPUT QNAME(@.IN); CTL AGGRCTL AGGRNAME(@); IN > M > CTL
+		script.WriteString(workspaceFlow(named("@_OUT"), requestStatements, named(`IN MQINPUT QNAME(@.IN)
+			CTL AGGRCTL AGGRNAME(@); IN > M > CTL
 			AQ MQOUTPUT QNAME(@.REQUEST) REQUEST(YES) REPLYQ(@.REPLY); A AGGRREQ FOLDER(A); CTL > AQ > A
 			BQ MQOUTPUT QNAME(@.REQUEST) REQUEST(YES) REPLYQ(@.REPLY); B AGGRREQ FOLDER(B); CTL > BQ > B
 			BACK MQINPUT QNAME(@.REQUEST); ANSWER MQREPLY; BACK > ANSWER`)))
@@ -165,7 +166,8 @@ func TestALibraryIsCompiledOnce(t *testing.T) {
 	deployFew, startFew := costsOf(t, "2 flows", workspace{1, 1}.script())
 	deployMany, startMany := costsOf(t, "30 flows", workspace{15, 1}.script())
 	if deployMany > 2*deployFew || startMany > 2*startFew {
-		t.Errorf("15 times the flows allocate %.1f times as much in a deployment, and %.1f at a start", deployMany/deployFew, startMany/startFew)
+		t.Errorf("15 times the flows allocate %.1f times as much in a deployment, and %.1f at a start",
+			deployMany/deployFew, startMany/startFew)
 	}
 }
 
@@ -193,6 +195,7 @@ func TestTheReportOfADeploymentIsLimited(t *testing.T) {
 }
 
 func TestScriptsMustFitInTheMemoryBudget(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Env: []string{"GOMEMLIMIT=100MiB"}}), t}
 	comments := func(megabytes int) string { return strings.Repeat("*"+strings.Repeat(" ", 998)+"\n", 1000*megabytes) }
@@ -212,7 +215,8 @@ func TestSharedCodeKeepsTheScopesOfVariables(t *testing.T) {
 				SET ofFlow = ofFlow + 1; SET ofNode = ofNode + 1; SET OutputRoot.MQMD = InputRoot.MQMD;
 				SET OutputRoot.BLOB.BLOB = CAST(label || CAST(10 * ofFlow + ofNode AS CHAR) AS BLOB CCSID 1208);
 			END; END MODULE;`))
-		const count = "; A COMPUTE MODULE(Count) EXTERNAL('label=%s'); B COMPUTE MODULE(Count); OUT MQOUTPUT QNAME(O.OUT); IN > A > OUT; IN > B > OUT"
+		const count = "; A COMPUTE MODULE(Count) EXTERNAL('label=%s'); B COMPUTE MODULE(Count); " +
+			"OUT MQOUTPUT QNAME(O.OUT); IN > A > OUT; IN > B > OUT"
 		r.flow("ONE", "IN MQINPUT QNAME(R.A)"+fmt.Sprintf(count, "one"))
 		r.flow("TWO", "IN MQINPUT QNAME(R.B)"+fmt.Sprintf(count, "two"))
 		for _, queue := range []string{"R.A", "R.B", "R.A"} {

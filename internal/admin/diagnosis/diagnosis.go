@@ -40,9 +40,10 @@ type Channel struct{ Name, Status, LastError string }
 // identifiers and the rules that refused a user.
 func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 	m := e.Manager
-	return e.blameStoppedFlows(slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
+	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
 		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin), e.ofQueues(admin), e.ofIdleTransmissionQueues(),
-		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered()))
+		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered())
+	return e.blameStoppedFlows(all)
 }
 
 // Abridge lists the first findings of each problem and counts the rest. The severe ones come first.

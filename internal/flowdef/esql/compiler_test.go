@@ -26,7 +26,8 @@ func TestProgramsShareALibrary(t *testing.T) {
 	var c Compiler
 	var programs []*Program
 	for i := range 3 { // their names occur in the library, but as other things
-		own := fmt.Sprintf("DECLARE i, own INTEGER %d; DECLARE ns NAMESPACE 'urn:a';", i) + computeModule("M", "SET Environment.r = twice(own);")
+		own := fmt.Sprintf("DECLARE i, own INTEGER %d; DECLARE ns NAMESPACE 'urn:a';", i) +
+			computeModule("M", "SET Environment.r = twice(own);")
 		programs = append(programs, linkShared(&c, own, library))
 		wantResult(t, programs[i], "M", &Invocation{}, fmt.Sprint(2*i+10))
 		if programs[i].parts[1] != programs[0].parts[1] {

@@ -273,8 +273,9 @@ func (f *Flow) resolvePolicy(n *flatNode, attrs map[string]string) {
 	}
 	attrs["AGGRNAME"] = objectName(name)
 	f.addPolicy(attrs["AGGRNAME"], found[0])
+	same := func(a, b *element) bool { return a.name == b.name && a.value() == b.value() }
 	for _, other := range found[1:] {
-		if !slices.EqualFunc(found[0].children, other.children, func(a, b *element) bool { return a.name == b.name && a.value() == b.value() }) {
+		if !slices.EqualFunc(found[0].children, other.children, same) {
 			f.Problems.blockf(n.Position, unresolved, "node %q: policy %s may be that of %s or %s", n.label, name, found[0].File, other.File)
 		}
 	}

@@ -69,7 +69,8 @@ func parseFlow(f *file) *flowFile {
 	flow := &flowFile{file: f, defaults: properties{}, declared: map[string]bool{}, promoted: map[*element][]promotion{}}
 	flow.references = newReferences(&element{})
 	if hasType(f.name, ".cmf") {
-		flow.problems.blockf(f.start(), "compiled flows", `compiled flows are not supported: build the BAR file without "Compile and in-line resources"`)
+		flow.problems.blockf(f.start(), "compiled flows",
+			`compiled flows are not supported: build the BAR file without "Compile and in-line resources"`)
 		return flow
 	}
 	root := parseXML(f, &flow.problems).child("EPackage")

@@ -126,7 +126,8 @@ func (p *project) overridesOf(owner string) properties {
 func (w *workspace) unappliedOverrides() (problems Problems) {
 	for _, f := range w.files {
 		for owner, at := range f.project.unapplied {
-			problems.warnf(at, "the overrides of %.200q are ignored; no converted flow or node has that name", strings.TrimRight(owner, "#."))
+			problems.warnf(at, "the overrides of %.200q are ignored; no converted flow or node has that name",
+				strings.TrimRight(owner, "#."))
 		}
 		clear(f.project.unapplied)
 	}

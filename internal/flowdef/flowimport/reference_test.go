@@ -45,7 +45,8 @@ func TestPromotedPropertiesResolveByIDAndByPath(t *testing.T) {
 		link("#//@eClassifiers.0/@eStructuralFeatures.1", "//FCMComposite_1/@composition/@nodes.1", queueProperty),
 		link("//FCMComposite_1/t%61rget", "n", "ComIbmMQOutput.msgnode#//FCMComposite_1/queueName"),
 		link("Property.t_1", "n", "ComIbmMQOutput.msgnode#Property.replyToQ", queueProperty),
-		`<attributeLinks promotedAttribute="Property.t_1" overriddenNodes="n" overriddenAttribute="ecore:EAttribute ` + queueProperty + `"/>`,
+		`<attributeLinks promotedAttribute="Property.t_1" overriddenNodes="n" overriddenAttribute="ecore:EAttribute ` +
+			queueProperty + `"/>`,
 	} {
 		features := feature("", "other", "OTHER") + feature("Property.t_1", "target", "UNSET") + feature("", "last", "LAST")
 		inFolder(t, tree{"F.msgflow": using("Leg.subflow", `target="ORDERS"`), "Leg.subflow": wrapping(unsetOutput, features, links)})
@@ -58,7 +59,8 @@ func TestPropertiesThatArePromotedTwiceKeepTheirOwnValues(t *testing.T) {
 	inFolder(t, tree{
 		"F.msgflow": using("Outer.subflow", `a="ORDER" b="600"`),
 		"Outer.subflow": wrapping(node("Leg.subflow", "n", ""), feature("", "a", "A")+feature("", "b", "1"),
-			link("//FCMComposite_1/a", "n", "Leg.subflow#//FCMComposite_1/name"), link("//FCMComposite_1/b", "n", "Leg.subflow#Property.old")),
+			link("//FCMComposite_1/a", "n", "Leg.subflow#//FCMComposite_1/name"),
+			link("//FCMComposite_1/b", "n", "Leg.subflow#Property.old")),
 		"Leg.subflow": wrapping(node("AggregateControl", "n", ""), feature("", "name", "N")+feature("Property.old", "wait", "2"),
 			link("//FCMComposite_1/name", "n", control+"aggregateName"), link("Property.old", "n", control+"timeoutInterval")),
 	})
@@ -87,17 +89,20 @@ func TestWhatCannotBeResolvedIsReported(t *testing.T) {
 		`node "gone" does not exist`:                      leg(link("//FCMComposite_1/q", "gone", queueProperty)),
 		"names no property of its nodes":                  leg(link("//FCMComposite_1/q", "n")),
 		`refers to "x.msgnode#queueName"`:                 leg(link("//FCMComposite_1/q", "n", "x.msgnode#queueName")),
-		`refers to "Leg.subflow#Property.gone"`:           with(leg(""), "F.msgflow", classXML(feature("p", "p", "P"), input, node("Leg.subflow", "s", ""), link("p", "s", "Leg.subflow#Property.gone"))),
-		`source node "" does not exist`:                   {"F.msgflow": flowXML(input, node("Passthru", "", ""), wire("", "in"))},
-		"Leg.subflow has no terminal InTerminal.in":       with(leg(""), "Leg.subflow", flowXML()),
-		"may be a/Leg.subflow or b/Leg.subflow":           {"F.msgflow": using("Leg.subflow", ""), "a/Leg.subflow": wrapping(unsetOutput, ""), "b/Leg.subflow": subflow("MQOutput", "queueName")},
-		"policy P may be that of":                         {"F.msgflow": using("AggregateControl", `aggregateName="P"`), "a/P.policyxml": policy("1"), "b/P.policyxml": policy("2")},
-		`resetMessageDomain="ture"`:                       {"F.msgflow": using("ResetContentDescriptor", `resetMessageDomain="ture"`)},
-		`startMode="Manuel"`:                              override("F#startMode", "Manuel"),
-		`warning: the overrides of "F#gone" are ignored`:  override("F#gone.queueName", "Q"),
-		`warning: node "s": property r is ignored`:        with(leg(""), "F.msgflow", using("Leg.subflow", `r="R"`)),
-		`warning: node "in": property table is ignored`:   {"F.msgflow": flowXML(strings.Replace(input, "</nodes>", "<table/></nodes>", 1))},
-		`refers to project "Lib", which was not found`:    with(leg(""), "application.descriptor", "<d><libraryName>Lib</libraryName></d>"),
+		`refers to "Leg.subflow#Property.gone"`: with(leg(""), "F.msgflow", classXML(feature("p", "p", "P"),
+			input, node("Leg.subflow", "s", ""), link("p", "s", "Leg.subflow#Property.gone"))),
+		`source node "" does not exist`:             {"F.msgflow": flowXML(input, node("Passthru", "", ""), wire("", "in"))},
+		"Leg.subflow has no terminal InTerminal.in": with(leg(""), "Leg.subflow", flowXML()),
+		"may be a/Leg.subflow or b/Leg.subflow": {"F.msgflow": using("Leg.subflow", ""),
+			"a/Leg.subflow": wrapping(unsetOutput, ""), "b/Leg.subflow": subflow("MQOutput", "queueName")},
+		"policy P may be that of": {"F.msgflow": using("AggregateControl", `aggregateName="P"`),
+			"a/P.policyxml": policy("1"), "b/P.policyxml": policy("2")},
+		`resetMessageDomain="ture"`:                      {"F.msgflow": using("ResetContentDescriptor", `resetMessageDomain="ture"`)},
+		`startMode="Manuel"`:                             override("F#startMode", "Manuel"),
+		`warning: the overrides of "F#gone" are ignored`: override("F#gone.queueName", "Q"),
+		`warning: node "s": property r is ignored`:       with(leg(""), "F.msgflow", using("Leg.subflow", `r="R"`)),
+		`warning: node "in": property table is ignored`:  {"F.msgflow": flowXML(strings.Replace(input, "</nodes>", "<table/></nodes>", 1))},
+		`refers to project "Lib", which was not found`:   with(leg(""), "application.descriptor", "<d><libraryName>Lib</libraryName></d>"),
 	} {
 		inFolder(t, files)
 		r, err := Import(".")
@@ -113,7 +118,8 @@ func TestTheSummaryRanksWhatBlocksFlows(t *testing.T) {
 	soap, java := node("SOAPInput", "soap", ""), node("JavaCompute", "java", "")
 	fanIn := flowXML(node("AggregateReply", "r", `aggregateName="A"`))
 	inFolder(t, tree{"A.msgflow": fanIn, "B.msgflow": fanIn, "C.msgflow": flowXML(input, java), "D.msgflow": flowXML(soap, java),
-		"E.msgflow": flowXML(soap, java, node("JavaCompute", "more", "")), "F.msgflow": flowXML(input, compute), "m.esql": module("PASSTHRU('x');")})
+		"E.msgflow": flowXML(soap, java, node("JavaCompute", "more", "")),
+		"F.msgflow": flowXML(input, compute), "m.esql": module("PASSTHRU('x');")})
 	r, err := Import(".")
 	must(t, err)
 	want := []string{

@@ -35,7 +35,8 @@ func (r *Result) checkConflicts() {
 		switch {
 		case f.manual:
 		case i >= 0:
-			r.Problems.warnf(f.source.start(), "flow %s cannot start while flow %s runs, because both have %s", f.Name, owners[claims[i]].Name, claims[i])
+			r.Problems.warnf(f.source.start(), "flow %s cannot start while flow %s runs, because both have %s",
+				f.Name, owners[claims[i]].Name, claims[i])
 			r.conflicts++
 		default:
 			for _, claim := range claims {

@@ -55,7 +55,8 @@ func (b *scriptsBody) decode(w http.ResponseWriter, r *http.Request, into any, s
 		b.charged = 0
 		_, _ = io.Copy(io.Discard, b.body) // a client that is still sending would miss the reply
 		return exchange.Refuse("MQWB9103E", "the scripts do not fit in the queue manager's memory budget of %d MiB, which allows %d MiB "+
-			"for all requests together; send fewer at a time, or raise the budget", membudget.Limit()>>20, b.quota.Size/costPerBodyByte/4*3>>20)
+			"for all requests together; send fewer at a time, or raise the budget",
+			membudget.Limit()>>20, b.quota.Size/costPerBodyByte/4*3>>20)
 	case err != nil:
 		return exchange.Refuse("MQWB9103E", "the body must be %s, each with a name and a text in base64: %v", shape, err)
 	}

@@ -46,8 +46,10 @@ const aggregationTable = aggregations => table('Aggregations', aggregations, [
 
 /** @param {View} view */
 export function flowsView(view) {
-  const list = stack(), pager = new Pager(), summary = stack(), summaryPager = new Pager('Aggregations'), ifPermitted = displayIfPermitted(new Set());
-  const aggregationSection = h('section', { class: 'stack', hidden: true }, h('h2', {}, 'Aggregations'), summary, summaryPager.element, h('h2', {}, 'Flows'));
+  const list = stack(), pager = new Pager(), summary = stack(), summaryPager = new Pager('Aggregations');
+  const ifPermitted = displayIfPermitted(new Set());
+  const aggregationSection = h('section', { class: 'stack', hidden: true },
+    h('h2', {}, 'Aggregations'), summary, summaryPager.element, h('h2', {}, 'Flows'));
   for (const key of summaryPager.element.querySelectorAll('[data-key]')) key.removeAttribute('data-key'); // n and p page the flows
   view.show('Flows', aggregationSection, list, pager.element);
   pager.reload = summaryPager.reload = view.poll(async () => {
