@@ -69,21 +69,23 @@ func (e *KeepError) Error() string { return "store: save nonpersistent messages:
 // Unwrap is for errors.Is.
 func (e *KeepError) Unwrap() error { return e.Err }
 
-func keptHeader(q QID, s Seq, head, body []byte) []byte {
-	h := make([]byte, keptHeaderLen)
+// appendKeptHead appends a record up to its body.
+func appendKeptHead(b []byte, q QID, s Seq, rec Rec) []byte {
+	b = append(b, make([]byte, keptHeaderLen)...)
+	h, head, body := b[len(b)-keptHeaderLen:], rec.Head, rec.Body
 	le.PutUint32(h, uint32(len(head)+len(body)))
 	le.PutUint32(h[8:], uint32(q))
 	le.PutUint64(h[12:], uint64(s))
 	le.PutUint32(h[20:], uint32(len(head)))
 	le.PutUint32(h[24:], uint32(len(body)))
 	le.PutUint32(h[4:], recordCRC(h[8:], head, body))
-	return h
+	return append(b, head...)
 }
 
 const maxBadKept = 100 // damaged messages that are told one by one
 
 // readKept calls fn for each kept message that is whole, also behind one that is not: what is damaged is in the error. A
-// missing file has none.
+// missing file has none. Head and body are valid only during the call.
 func readKept(fsys vfs.FS, dir string, describe func(messageKey, []byte) string, fn func(q QID, s Seq, off int64, head, body []byte) error) error {
 	name := keptPath(dir)
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
@@ -104,40 +106,45 @@ func readKept(fsys vfs.FS, dir string, describe func(messageKey, []byte) string,
 		bad = append(bad, corrupt(name, "offset 0", "not a file of saved messages"))
 	}
 	off, count := int64(len(keptMagic)), uint64(0)
+	h, short := make([]byte, keptHeaderLen), make([]byte, copyBuffer)
+	var in aheadReader
 	for {
-		where := fmt.Sprintf("offset %d", off)
-		h := make([]byte, keptHeaderLen)
-		if err := readFull(f, h, off); err != nil {
-			return errors.Join(append(bad, corrupt(name, where, "the file ends too early"))...)
+		start := off
+		where := func() string { return fmt.Sprintf("offset %d", start) }
+		if err := in.readAt(f, h, off); err != nil {
+			return errors.Join(append(bad, corrupt(name, where(), "the file ends too early"))...)
 		}
 		n, hn, bn := int64(le.Uint32(h)), int64(le.Uint32(h[20:])), int64(le.Uint32(h[24:]))
 		off += keptHeaderLen
 		if n != hn+bn && startsKeptRecord(f, off+hn+bn) {
-			bad, n = append(bad, corrupt(name, where, "impossible lengths")), hn+bn // the checksum covers these two
+			bad, n = append(bad, corrupt(name, where(), "impossible lengths")), hn+bn // the checksum covers these two
 		} else if n != hn+bn && startsKeptRecord(f, off+n) {
 			hn = min(hn, n)
 			bn = n - hn
 		}
 		if n != hn+bn || n > keptMaxRecord || off+n > size {
-			return errors.Join(append(bad, corrupt(name, where, "impossible lengths"))...)
+			return errors.Join(append(bad, corrupt(name, where(), "impossible lengths"))...)
 		}
-		membudget.CollectFor(n)
-		data := make([]byte, n)
-		if err := readFull(f, data, off); err != nil {
-			return errors.Join(append(bad, corrupt(name, where, "the file ends too early"))...)
+		data := short[:min(n, copyBuffer)]
+		if n > copyBuffer {
+			membudget.CollectFor(n)
+			data = make([]byte, n)
+		}
+		if err := in.readAt(f, data, off); err != nil {
+			return errors.Join(append(bad, corrupt(name, where(), "the file ends too early"))...)
 		}
 		off += n
 		q, s := QID(le.Uint32(h[8:])), Seq(le.Uint64(h[12:]))
 		if recordCRC(h[8:], data[:hn], data[hn:]) != le.Uint32(h[4:]) {
 			if len(bad) < maxBadKept {
-				bad = append(bad, affecting(corrupt(name, where, "checksum does not match"), describe(messageKey{q, s}, data[:hn])))
+				bad = append(bad, affecting(corrupt(name, where(), "checksum does not match"), describe(messageKey{q, s}, data[:hn])))
 			}
 			count++
 			continue
 		}
 		if q == 0 {
 			if uint64(s) != count || off != size {
-				bad = append(bad, corrupt(name, where, fmt.Sprintf("the end record says %d messages, there are %d", s, count)))
+				bad = append(bad, corrupt(name, where(), fmt.Sprintf("the end record says %d messages, there are %d", s, count)))
 			}
 			return errors.Join(bad...)
 		}

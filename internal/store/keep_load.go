@@ -58,8 +58,10 @@ func (s *logStore) loadKept(toMemory bool) error {
 	return readKept(s.opt.FS, s.opt.Dir, s.state.describe, func(q QID, seq Seq, off int64, head, body []byte) error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		r := stagedPut{vrec: vrec{head, body}}
+		var r stagedPut
 		if toMemory {
+			rec := Rec{Head: head, Body: body}.clone()
+			r.vrec = vrec{rec.Head, rec.Body}
 			v.mem += r.size()
 		} else {
 			r = stagedPut{spilled: true, at: extent{off, uint32(len(head)), uint32(len(body)),

@@ -16,6 +16,9 @@ import (
 // keptStep is how many bytes of messages are written at a time.
 const keptStep = 256 << 10
 
+// keptWriteback is how many bytes the disk starts to write at a time, so that little is left for the sync.
+const keptWriteback = 4 << 20
+
 // queuesToKeep lists the queues that keep names and that have nonpersistent messages.
 func (s *logStore) queuesToKeep(keep func(QID) bool) []QID {
 	return slices.DeleteFunc(s.vol.qids(), func(q QID) bool { return keep == nil || !keep(q) })
@@ -40,7 +43,7 @@ func (s *logStore) keepMessages(keep func(QID) bool, freeSpace func()) error {
 		return nil
 	}
 	s.vol.dropAllBut(queues)
-	w := &keptWriter{vol: s.vol, freeSpace: freeSpace, lost: map[QID]bool{}}
+	w := &keptWriter{vol: s.vol, freeSpace: freeSpace, message: make([]byte, copyBuffer), lost: map[QID]bool{}}
 	if err := w.writeFile(s.opt.FS, s.opt.Dir); err != nil {
 		_ = s.opt.FS.Remove(newKeptPath(s.opt.Dir)) // a start removes it too
 		return &KeepError{queues, err}
@@ -100,8 +103,11 @@ type keptWriter struct {
 	f        vfs.File
 	off      int64  // of the end record
 	count    uint64 // of the records before it
+	message  []byte // into which a short one is read
 	buf      []byte
 	buffered []QID // the queue of each record in buf
+
+	writtenBack int64 // the disk is writing what is before this offset
 
 	lost  map[QID]bool
 	cause error // of the first loss
@@ -150,7 +156,7 @@ func (w *keptWriter) moveSpilled(messages []keptMessage, from vfs.File) {
 // add calls allRead before it writes the last message, so that a long one can take its own space.
 func (w *keptWriter) add(messages []keptMessage, allRead func()) {
 	for i, m := range messages {
-		rec, ok, err := w.vol.readToSave(m.q, m.s)
+		rec, ok, err := w.vol.readToSave(m.q, m.s, w.message)
 		if i == len(messages)-1 {
 			allRead()
 		}
@@ -159,9 +165,9 @@ func (w *keptWriter) add(messages []keptMessage, allRead func()) {
 			w.noteLoss(err, m.q)
 		case !ok:
 		case len(rec.Body) > copyBuffer:
-			w.noteLoss(w.write(1, append(keptHeader(m.q, m.s, rec.Head, rec.Body), rec.Head...), rec.Body), m.q)
+			w.noteLoss(w.write(1, appendKeptHead(nil, m.q, m.s, rec), rec.Body), m.q)
 		default:
-			w.buf = append(append(append(w.buf, keptHeader(m.q, m.s, rec.Head, rec.Body)...), rec.Head...), rec.Body...)
+			w.buf = append(appendKeptHead(w.buf, m.q, m.s, rec), rec.Body...)
 			w.buffered = append(w.buffered, m.q)
 		}
 		if len(w.buf) >= copyBuffer {
@@ -191,13 +197,17 @@ func (w *keptWriter) noteLoss(err error, queues ...QID) {
 // write appends records and an end record, so that the file can always be completed. After an error they do not count.
 func (w *keptWriter) write(records int, parts ...[]byte) error {
 	off, count := w.off, w.count+uint64(records)
-	for _, part := range append(parts, keptHeader(0, Seq(count), nil, nil)) {
+	for _, part := range append(parts, appendKeptHead(nil, 0, Seq(count), Rec{})) {
 		if err := w.withSpace(func() error { _, err := w.f.WriteAt(part, off); return err }); err != nil {
 			return err
 		}
 		off += int64(len(part))
 	}
 	w.off, w.count = off-keptHeaderLen, count
+	if end := pageStart(w.off); end-w.writtenBack >= keptWriteback {
+		vfs.StartWriteback(w.f, w.writtenBack, end-w.writtenBack)
+		w.writtenBack = end
+	}
 	return nil
 }
 

@@ -379,7 +379,7 @@ func (s *logStore) read(q QID, sq Seq, buf []byte, inMemory func(Rec) Rec) (Rec,
 	if err := s.refuse(); err != nil {
 		return Rec{}, err
 	}
-	if rec, ok, err := s.vol.readWith(q, sq, inMemory); ok {
+	if rec, ok, err := s.vol.readWith(q, sq, nil, inMemory); ok {
 		return rec, err
 	}
 	if rec, ok := s.cache.get(q, sq); ok {

@@ -117,6 +117,9 @@ func (s *logStore) openFiles() (err error) {
 	}
 	s.state.list = listSmall
 	s.vol = newVolatile(o.MemoryLimit, s.spill)
+	if o.SpillAll && s.spill != nil {
+		s.vol.limit, s.spill.buffer = 1, spillBuffer{size: spillBufferSize / 4}
+	}
 	s.vol.disk, s.vol.replicated = &s.disk, s.opt.replicated
 	return nil
 }

@@ -26,10 +26,10 @@ func (s *logStore) saveMessages(keep func(QID) bool, commit func(*Tx) error) err
 	queues := s.queuesToKeep(keep)
 	s.vol.dropAllBut(queues)
 	s.allocateKept() // frees its space
-	t, unread := &Tx{}, &KeepError{}
+	t, unread, buf := &Tx{}, &KeepError{}, make([]byte, copyBuffer)
 	for _, q := range queues {
 		for _, seq := range s.vol.seqs(q) {
-			switch rec, ok, err := s.vol.readToSave(q, seq); {
+			switch rec, ok, err := s.vol.readToSave(q, seq, buf); {
 			case err != nil:
 				unread.Queues, unread.Err = slices.Compact(append(unread.Queues, q)), cmp.Or(unread.Err, err)
 			case ok:

@@ -84,6 +84,9 @@ type spill struct {
 	holes freeExtents // that have none
 	freed int64       // bytes since the last trimSpill
 
+	buffer spillBuffer
+	ahead  aheadReader
+
 	// The extents before this offset are records of the kept file. They have no class, and are not reused.
 	adopted  int64
 	consumed []byteRange // those that are free and still have disk space
@@ -105,8 +108,10 @@ func newSpill(fs vfs.FS, dir string) (*spill, error) {
 			return nil, fmt.Errorf("store: remove the old spill file: %w", err)
 		}
 	}
-	return &spill{fs: fs, dir: dir}, nil
+	return &spill{fs: fs, dir: dir, buffer: spillBuffer{size: spillBufferSize, from: spillSmall}}, nil
 }
+
+func (s *spill) stopped() bool { return s.closed || s.draining }
 
 func (s *spill) open() error {
 	name := spillName
@@ -125,7 +130,7 @@ func (s *spill) open() error {
 // reserve takes room for a message, which is then written there by fill. Until it is freed the file stays what it is.
 // grows is the disk space that the write takes.
 func (s *spill) reserve(head, body int) (e extent, grows int64, err error) {
-	if s.closed || s.draining {
+	if s.stopped() {
 		return e, 0, ErrClosed
 	}
 	if s.f == nil {
@@ -180,9 +185,12 @@ func (e *extent) fill(f vfs.File, head, body []byte) error {
 
 var spillBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// read returns head and body in new memory.
-func (s *spill) read(e extent) (head, body []byte, err error) {
-	b := make([]byte, uint64(e.head)+uint64(e.body))
+// read returns head and body in buf, or in new memory if that is too short.
+func (s *spill) read(e extent, buf []byte) (head, body []byte, err error) {
+	if int64(len(buf)) < e.size() {
+		buf = make([]byte, e.size())
+	}
+	b := buf[:e.size()]
 	if err := s.readInto(b, e); err != nil {
 		return nil, nil, err
 	}
@@ -196,10 +204,14 @@ func (s *spill) read(e extent) (head, body []byte, err error) {
 // readBody passes over the head, which counts no more.
 func (s *spill) readBody(e extent) ([]byte, error) {
 	b := make([]byte, e.body)
-	return b, s.readBodyInto(b, e)
+	if err := s.readAt(b, e.off+int64(e.head)); err != nil {
+		return nil, fmt.Errorf("store: read spill file at %d: %w", e.off, err)
+	}
+	return b, s.checkBody(b, e)
 }
 
-func (s *spill) readBodyInto(b []byte, e extent) error {
+// readValue reads a Spilled, which is neither buffered nor read ahead.
+func (s *spill) readValue(b []byte, e extent) error {
 	if _, err := s.f.ReadAt(b, e.off+int64(e.head)); err != nil {
 		return fmt.Errorf("store: read spill file at %d: %w", e.off, err)
 	}
@@ -221,7 +233,7 @@ func (s *spill) readHead(e extent) ([]byte, error) {
 
 // readInto reads the extent's begin, at least its head, and checks that.
 func (s *spill) readInto(b []byte, e extent) error {
-	if _, err := s.f.ReadAt(b, e.off); err != nil {
+	if err := s.readAt(b, e.off); err != nil {
 		return fmt.Errorf("store: read spill file at %d: %w", e.off, err)
 	}
 	if crc32.Checksum(b[:e.head], castagnoli) != e.hcrc {
@@ -233,32 +245,39 @@ func (s *spill) readInto(b []byte, e extent) error {
 // setHead writes another head over that of e, which must be as long. On error what lies there is not to be used.
 func (s *spill) setHead(e extent, head []byte) (extent, error) {
 	e.hcrc = crc32.Checksum(head, castagnoli)
-	_, err := s.f.WriteAt(head, e.off)
-	return e, err
+	return e, s.writeAt(head, e.off)
 }
 
 // free gives the room of a message back, and with the last one that of the whole file.
 func (s *spill) free(e extent) {
-	if e.off < s.adopted {
+	switch {
+	case e.off < s.adopted:
 		s.consumed = append(s.consumed, byteRange{e.off - keptHeaderLen, e.size() + keptHeaderLen})
-	} else {
-		class, _ := spillClass(int(e.size()))
-		s.gaps[class] = append(s.gaps[class], e.off)
+	case s.buffer.holds(e.off):
+		s.buffer.freed = append(s.buffer.freed, e)
+	default:
+		s.addGap(e)
 	}
 	s.used -= e.size()
 	s.freed += e.size()
 	s.release()
 }
 
+func (s *spill) addGap(e extent) {
+	class, _ := spillClass(int(e.size()))
+	s.gaps[class] = append(s.gaps[class], e.off)
+}
+
 // release ends one use of the file.
 func (s *spill) release() {
 	s.live--
-	if s.live > 0 || s.closed || s.draining {
+	if s.live > 0 || s.stopped() {
 		return
 	}
 	small := s.end <= spillSmall
 	s.gaps, s.holes, s.consumed = freeExtents{}, freeExtents{}, nil
 	s.end, s.freed, s.adopted = 0, 0, 0
+	s.buffer, s.ahead = spillBuffer{size: s.buffer.size, from: s.buffer.from}, aheadReader{}
 	if small {
 		// Failing to give the room back is no loss: the next message starts at 0 again.
 		_ = s.f.Truncate(0)

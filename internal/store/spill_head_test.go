@@ -19,7 +19,7 @@ func TestHeadOfASpilledMessageDoesNotHoldItsBody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, body, err := sp.read(staged.at)
+	head, body, err := sp.read(staged.at, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

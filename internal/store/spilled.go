@@ -69,10 +69,10 @@ func (s *Spilled) Read() ([]byte, error) {
 func (s *Spilled) ReadInto(b []byte) error {
 	s.vol.mu.RLock()
 	defer s.vol.mu.RUnlock()
-	if s.freed || s.vol.spill.closed || s.vol.spill.draining {
+	if s.freed || s.vol.spill.stopped() {
 		return ErrClosed
 	}
-	return s.vol.spill.readBodyInto(b, s.at)
+	return s.vol.spill.readValue(b, s.at)
 }
 
 // Free releases the value's space. It may be called again, and on nil.

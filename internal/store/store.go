@@ -160,6 +160,8 @@ type Options struct {
 	JoinDelay time.Duration
 	// CopyBodies makes checkpoints copy all bodies to the state file, instead of pinning their files. It is for tests.
 	CopyBodies bool
+	// SpillAll sends every nonpersistent message to the spill file, and buffers its writes from the start. It is for tests.
+	SpillAll bool
 	// Notice receives what an operator should know, such as an unfinished write at the end of the log; it may be nil.
 	Notice func(Notice)
 	// Namer makes reports of damage name queues and messages; it may be nil.

@@ -35,6 +35,13 @@ type stagedPut struct {
 	promised uint32 // bytes charged for the next stop, until the put is applied or discarded
 }
 
+func (r *stagedPut) volatileSize() volatileSize {
+	if r.spilled {
+		return r.at.volatileSize()
+	}
+	return r.vrec.volatileSize()
+}
+
 // vqueue holds the messages of a queue. A message is in mem or in file.
 type vqueue struct {
 	mem        map[Seq]vrec
@@ -118,11 +125,15 @@ func (v *volatile) takePut(t *Tx, o *op) (stagedPut, error) {
 func (v *volatile) take(t *Tx, q QID, head, body []byte) (stagedPut, error) {
 	r := stagedPut{vrec: vrec{head, body}}
 	v.mu.Lock()
-	kept := v.keptQueues[q]
-	if v.spill != nil && v.mem+r.size() > v.limit {
-		return v.spillAndUnlock(t, kept, head, body)
+	switch {
+	case v.spill == nil || v.mem+r.size() <= v.limit:
+		v.mem += r.size()
+	case v.prepareBuffer(len(head) + len(body)):
+		r = stagedPut{at: v.spill.addToBuffer(head, body), spilled: true}
+	default:
+		return v.spillAndUnlock(t, v.keptQueues[q], head, body)
 	}
-	v.mem += r.size()
+	kept := v.keptQueues[q]
 	v.mu.Unlock()
 	if !kept {
 		return r, nil
@@ -233,15 +244,15 @@ func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 		m.kept = v.keptQueues[q]
 	}
 	v.longest = max(v.longest, r.at.size(), int64(len(r.body)))
+	v.count(m, r.volatileSize(), 1)
 	if r.spilled {
-		v.count(m, r.at.volatileSize(), 1)
+		v.spill.ahead.forget(byteRange{r.at.off, r.at.size()})
 		if m.file == nil {
 			m.file = map[Seq]extent{}
 		}
 		m.file[s] = r.at
 		m.wide = max(m.wide, len(m.file))
 	} else {
-		v.count(m, r.volatileSize(), 1)
 		m.mem[s] = r.vrec
 		m.most = max(m.most, len(m.mem))
 	}
@@ -372,12 +383,12 @@ func (v *volatile) setHead(q QID, s Seq, head []byte) {
 
 // read returns copies. ok is false when there is no such message here.
 func (v *volatile) read(q QID, s Seq) (rec Rec, ok bool, err error) {
-	return v.readWith(q, s, Rec.clone)
+	return v.readWith(q, s, nil, Rec.clone)
 }
 
-// readToSave is read for a stop, which saves one message after another within the memory budget. The result must not be changed.
-// It does not wait for a reservation, whose holder may be a reader that ends only after the store.
-func (v *volatile) readToSave(q QID, s Seq) (rec Rec, ok bool, err error) {
+// readToSave is read for a stop, which saves one message after another within the memory budget. The result must not be changed,
+// and may be in buf. It does not wait for a reservation, whose holder may be a reader that ends only after the store.
+func (v *volatile) readToSave(q QID, s Seq, buf []byte) (rec Rec, ok bool, err error) {
 	v.mu.RLock()
 	var spilled extent
 	if m := v.queues[q]; m != nil {
@@ -385,10 +396,10 @@ func (v *volatile) readToSave(q QID, s Seq) (rec Rec, ok bool, err error) {
 	}
 	v.mu.RUnlock()
 	membudget.CollectFor(int64(spilled.body))
-	return v.readWith(q, s, func(r Rec) Rec { return r })
+	return v.readWith(q, s, buf, func(r Rec) Rec { return r })
 }
 
-func (v *volatile) readWith(q QID, s Seq, inMemory func(Rec) Rec) (rec Rec, ok bool, err error) {
+func (v *volatile) readWith(q QID, s Seq, buf []byte, inMemory func(Rec) Rec) (rec Rec, ok bool, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	m := v.queues[q]
@@ -406,7 +417,7 @@ func (v *volatile) readWith(q QID, s Seq, inMemory func(Rec) Rec) (rec Rec, ok b
 		body, err := v.spill.readBody(at)
 		return Rec{Head: append([]byte(nil), newer...), Body: body}, true, err
 	}
-	head, body, err := v.spill.read(at)
+	head, body, err := v.spill.read(at, buf)
 	return Rec{Head: head, Body: body}, true, err
 }
 

@@ -21,6 +21,9 @@ import (
 // budget is what each part may cost: rounds, sequences or images, by QMGRD_BUDGET: test (the default), crash, release.
 type budget struct{ test, crash, release int }
 
+// spillAll repeats the tests with every nonpersistent message in the spill file or its buffer.
+var spillAll = os.Getenv("QMGRD_SPILL") == "all"
+
 // raceShare is what the race detector leaves of a budget: it makes everything some ten times slower.
 const raceShare = 10
 

@@ -56,7 +56,7 @@ func newSite(t *testing.T, instances int, size int64, o store.Options) *site {
 type mounter func(t *testing.T, dir string, size int64) bool
 
 func newSiteOn(t *testing.T, mount mounter, instances int, size int64, o store.Options) *site {
-	o.JoinDelay = 200 * time.Microsecond
+	o.JoinDelay, o.SpillAll = 200*time.Microsecond, spillAll
 	s := &site{t: t, size: size}
 	for i := range instances {
 		dir, v := t.TempDir(), &volume{fs: errfs.New(vfs.OS()), options: o}

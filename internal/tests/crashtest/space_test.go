@@ -92,6 +92,13 @@ func TestSpaceForHighMessages(t *testing.T) {
 			w.active.leaveFree(0)
 			w.stop()
 		},
+		"short, full at the stop": func(w *countedWork) {
+			w.putMany("HIGH", 20_000, 4000)
+			time.Sleep(2 * time.Second)
+			w.active.leaveFree(0)
+			w.fillWith("HIGH", 4000)
+			w.stop()
+		},
 		"refused start": func(w *countedWork) {
 			w.putMany("HIGH", 3, 100)
 			w.stop()

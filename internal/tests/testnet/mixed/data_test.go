@@ -82,6 +82,19 @@ func TestLinkedDirectoryAndKeyDataOfEachRelease(t *testing.T) {
 	}
 }
 
+func TestSavedHighMessagesPassBetweenReleases(t *testing.T) {
+	testtier.Long(t)
+	script, err := filepath.Abs("../../../../testdata/upgrade/saved.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(script, testnet.Released(t, testnet.SeventhRelease), currentProgram(t))
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
 // All three instances are down at once, so none can replace its data with a copy from the earlier release.
 func TestReplicatedDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)
