@@ -22,9 +22,10 @@ type Message struct {
 	Version *record.Version // nil if it was published without one
 }
 
-func (msg *Message) set(head, body []byte) error {
+// set shares the texts that are equal in like, which may be nil.
+func (msg *Message) set(head, body []byte, like *msghead.Head) error {
 	msg.Body, msg.Found = body, true
-	if err := msg.Head.Decode(head, true, nil); err != nil {
+	if err := msg.Head.Decode(head, true, like); err != nil {
 		return err
 	}
 	msg.Version = record.VersionIn(head)
@@ -71,25 +72,30 @@ func (s *Store) Read(b *Batch) {
 
 // readReferenced reads the publications that are still where their references say.
 func (s *Store) readReferenced(b *Batch) error {
-	size := 0
+	size, n := 0, 0
 	for i := range b.At {
-		size += maxKeySize(b.At[i].Topic)
+		if Persistent(b.At[i].Ref) {
+			size, n = size+maxKeySize(b.At[i].Topic), n+1
+		}
 	}
-	keys, positions, space := make([][]byte, 0, len(b.At)), make([]int, 0, len(b.At)), make([]byte, 0, size)
+	keys, positions, space := make([][]byte, 0, n), make([]int, 0, n), make([]byte, 0, size)
+	var previous *msghead.Head
+	var head []byte
 	for i := range b.At {
 		if at := &b.At[i]; Persistent(at.Ref) {
 			from := len(space)
 			space = appendKey(space, at.Topic)
 			keys, positions = append(keys, space[from:]), append(positions, i)
-		} else if err := s.readMemory(at.Ref, &b.Messages[i]); err != nil {
+		} else if err := s.readMemory(at.Ref, &b.Messages[i], &head, previous); err != nil {
 			return err
+		} else {
+			previous = &b.Messages[i].Head
 		}
 	}
 	if len(keys) == 0 {
 		return nil
 	}
 	var bodies buffers.Slab
-	var previous *msghead.Head
 	return s.disk.GetMany(table, keys, func(k int, v []byte) error {
 		at, msg := &b.At[positions[k]], &b.Messages[positions[k]]
 		c, err := decodeValue(v)
@@ -108,12 +114,12 @@ func (s *Store) readReferenced(b *Batch) error {
 	})
 }
 
-func (s *Store) readMemory(ref pubsub.RetainedRef, msg *Message) (err error) {
-	var head, body []byte
-	if s.locked(func() { head, body, err = s.mem.get(ref) }); head == nil || err != nil {
+func (s *Store) readMemory(ref pubsub.RetainedRef, msg *Message, head *[]byte, like *msghead.Head) (err error) {
+	var body []byte
+	if s.locked(func() { *head, body, err = s.mem.get(*head, ref) }); *head == nil || err != nil {
 		return err
 	}
-	return msg.set(head, body)
+	return msg.set(*head, body, like)
 }
 
 // ReadCurrent reads the publication of at.Topic, and updates at. If a pending change has already replaced or deleted
@@ -144,12 +150,12 @@ func (s *Store) readLocked(at *pubsub.RetainedAt, msg *Message) error {
 		case !found:
 			return nil
 		case !Persistent(now.Ref):
-			head, body, err := s.mem.get(now.Ref)
+			head, body, err := s.mem.get(nil, now.Ref)
 			if head == nil || err != nil {
 				return err
 			}
 			*at = now
-			return msg.set(head, body)
+			return msg.set(head, body, nil)
 		case len(pending) == 0 || Persistent(pending[len(pending)-1].ref):
 			v, err := s.disk.Get(table, Key(at.Topic))
 			if errors.Is(err, store.ErrNotFound) {
@@ -164,7 +170,7 @@ func (s *Store) readLocked(at *pubsub.RetainedAt, msg *Message) error {
 			}
 			*at = now
 			at.Ref = c.ref // which may be newer
-			return msg.set(c.Head, c.Body)
+			return msg.set(c.Head, c.Body, nil)
 		}
 		invariants.BlockingBut(&s.mu, "waiting for a retained publication that is being replaced")
 		s.applied.Wait()

@@ -99,7 +99,7 @@ func (s *Store) loadVersion(c *Change) {
 		return
 	}
 	var stored Message
-	err := stored.set(c.Head, nil)
+	err := stored.set(c.Head, nil, nil)
 	if err == nil && (hasRecord || stored.Version != nil) {
 		c.Record = s.RecordOf(&stored.Head, stored.Version)
 		s.KeepRecords()
