@@ -179,18 +179,29 @@ func (r *Records) addSpelling(k recordKey) {
 
 // Has returns what a user may do with an object, and the profiles that say so. Of the records of one entity the one with
 // the most specific profile decides alone; what the user and each of the groups have adds up.
-func (r *Records) Has(objType, name, user string, groups []string) (Auth, []string) {
+func (r *Records) Has(objType, name, user string, groups []string) (sum Auth, by []string) {
+	return r.has(objType, name, user, groups, true)
+}
+
+// Granted is Has without the profiles.
+func (r *Records) Granted(objType, name, user string, groups []string) Auth {
+	sum, _ := r.has(objType, name, user, groups, false)
+	return sum
+}
+
+func (r *Records) has(objType, name, user string, groups []string, explain bool) (sum Auth, by []string) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	var sum Auth
-	var by []string
 	add := func(entityType, entity string) {
 		p := r.of[recordKey{objType, entityType, entity}]
 		if p == nil {
 			return
 		}
-		if a, profile, ok := p.find(name); ok {
+		a, profile, ok := p.find(name)
+		if ok {
 			sum |= a
+		}
+		if ok && explain {
 			by = append(by, "AUTHREC PROFILE("+profile+") "+entityType+"("+entity+")")
 		}
 	}

@@ -201,6 +201,9 @@ func (c *Conn) mayPublish(op string, h *handle, od *mqi.OD, alias *Object, topic
 	if c.mayAll(h.opts, od.AlternateUserID) {
 		return nil
 	}
+	if c.put1.owns(h) && h.opts&(contextOptions|mqi.MQOO_ALTERNATE_USER_AUTHORITY) == 0 && c.grantsPublish(topic) {
+		return nil
+	}
 	if alias != nil {
 		if err := c.mayOpen(op, h, od, "QUEUE", alias.Name, 0, nil); err != nil {
 			return err

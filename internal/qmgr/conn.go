@@ -114,6 +114,8 @@ type Conn struct {
 	parked  []*waiter     // gets that wait without a goroutine; under mu
 	paced   *pacedPut     // under verb
 
+	put1 *put1Memory // nil before the first MQPUT1 to a topic; under verb
+
 	batch       *putBatch // see shared_batch.go
 	batchesPuts bool
 

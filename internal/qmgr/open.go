@@ -88,7 +88,8 @@ func (c *Conn) open(ctx context.Context, op string, od *mqi.OD, options int32) (
 	if room <= 0 {
 		return fail(mqi.MQRC_HANDLE_NOT_AVAILABLE)
 	}
-	h := &handle{id: c.m.rt.handleSeq.Add(1), conn: c, opts: options, name: od.ObjectName, objType: od.ObjectType,
+	h := c.newHandle(op, od)
+	*h = handle{id: c.m.rt.handleSeq.Add(1), conn: c, opts: options, name: od.ObjectName, objType: od.ObjectType,
 		sel: sel, scanned: newSelectorScan(sel)}
 	switch {
 	case list:
@@ -105,7 +106,9 @@ func (c *Conn) open(ctx context.Context, op string, od *mqi.OD, options int32) (
 	if err != nil {
 		return nil, err
 	}
-	c.register(h)
+	if !c.put1.owns(h) {
+		c.register(h)
+	}
 	return h, nil
 }
 

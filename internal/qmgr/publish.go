@@ -81,7 +81,8 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	case m.pubsubOff():
 		return fail(mqi.MQRC_PUBSUB_INHIBITED)
 	}
-	h.res = &resolved{qmName: m.opt.Name}
+	res, t := c.put1.topicFor(h)
+	*res, h.res = resolved{qmName: m.opt.Name}, res
 	name := od.ObjectName
 	if alias != nil {
 		h.res.path = append(h.res.path, alias)
@@ -110,7 +111,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	if err := c.mayPublish(op, h, od, alias, full); err != nil {
 		return err
 	}
-	t := &topicHandle{topic: full, conn: c.connHex()}
+	*t = topicHandle{topic: full, conn: c.connHex()}
 	switch {
 	case c.dry != nil: // no topic is created
 		c.dry.Topic, err = full, pubsub.CheckLen(full)
@@ -162,7 +163,8 @@ func (c *Conn) closeTopic(h *handle, options int32) error {
 // admitToTopic builds the publication from the message and the topic's attributes.
 func (p *putting) admitToTopic() (rc mqi.RC) {
 	c, h, pmo := p.c, p.h, p.pmo
-	p.head = &msghead.Head{} // batched and retained publications keep it
+	head, pub := p.newPublication()
+	p.head = head
 	if p.warn, rc = c.fillHead(p.head, h, p.md, pmo); rc == 0 {
 		rc = mdcheck.Version2(&p.head.MD, len(p.body), false)
 	}
@@ -185,7 +187,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	}
 	c.completePublication(p.head, pmo, &attrs)
 	c.publishedReports(p.head)
-	pub := newPublication(c.m, h.topic.topic, p.head, p.body)
+	*pub = *newPublication(c.m, h.topic.topic, p.head, p.body)
 	pub.lent, pub.opts, pub.owner, pub.conn = p.lent, pmo.Options, c.num, h.topic.conn
 	if pmo.Version >= 3 {
 		pub.level = uint8(pmo.PubLevel)
@@ -208,7 +210,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 		pub.traceMatched(p.matched, c.matches)
 		return 0
 	}
-	u := &uow{dry: c.dry}
+	u := p.newUnit()
 	p.unit = u
 	if a := pub.arrival; a != nil && a.passesClear {
 		_, rc := pub.forwardTo(u, a.PassClear(pub.topic))
@@ -251,7 +253,8 @@ func (p *putting) stageRetained() mqi.RC {
 	if pub.arrival == nil && pub.dry == nil && m.subs.versioned() {
 		pub.assignVersion()
 	}
-	change := &retain.Change{Topic: pub.topic, Head: pub.retainedHead(), Body: pub.kept(pub.body), Persistent: pub.persistent(),
+	change, head := p.newChange()
+	*change = retain.Change{Topic: pub.topic, Head: head, Body: pub.kept(pub.body), Persistent: pub.persistent(),
 		Expires: pub.head.Expire, Publication: pub, Seen: m.subs.retain.Subscriptions(), Serial: m.subs.serial.Load(), Resets: m.subs.retain.Resets(),
 		Record: pub.record, Compared: pub.compared}
 	if !p.syncpoint() {
@@ -345,6 +348,9 @@ func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubs
 
 // topicExpiry returns a lifetime in tenths of a second, shortened to the topic's CAPEXPRY.
 func topicExpiry(attrs *pubsub.Attrs, expiry int32) int32 {
+	if attrs[pubsub.CAPEXPRY] == "NOLIMIT" { // parsing it would allocate an error
+		return expiry
+	}
 	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 && (expiry < 0 || expiry > limit) {
 		return limit
 	}

@@ -29,6 +29,7 @@ type putting struct {
 	// Set by admit.
 	head       *msghead.Head
 	pub        *publication // nil unless h is a topic
+	reused     *put1Message // has head and pub, if they last only for the call
 	segmentLen int          // 0 if the message fits its queue
 	group      groupPos     // h's position in logical order after the put
 	rules      again

@@ -50,6 +50,11 @@ var put1Options = [...][2]int32{
 
 // Put1 is open, put and close in one (MQPUT1).
 func (c *Conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
+	return c.Put1By(ctx, nil, od, md, pmo, body)
+}
+
+// Put1By is Put1 with the direct handoff of PutBy.
+func (c *Conn) Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
 	if err := c.begin("MQPUT1", od.ObjectName); err != nil {
 		return err
 	}
@@ -67,7 +72,10 @@ func (c *Conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, b
 		c.countAsync(nil, od.ObjectType, od.ObjectName, md, pmo, err)
 		return err
 	}
-	p := putting{c: c, op: "MQPUT1", h: h, md: md, pmo: pmo, body: body}
+	p := putting{c: c, op: "MQPUT1", h: h, md: md, pmo: pmo, body: body, by: by}
+	if c.put1.owns(h) {
+		defer p.endPut1()
+	}
 	err = p.run()
 	if h.list == nil {
 		c.putDone("MQPUT1", h, md, len(body), err)
@@ -75,6 +83,9 @@ func (c *Conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, b
 		od.ResponseRecords = pmo.ResponseRecords
 	}
 	c.countAsync(h, od.ObjectType, od.ObjectName, md, pmo, err)
+	if c.put1.owns(h) {
+		return err
+	}
 	if e := c.closeHandle(ctx, h, mqi.MQCO_NONE); err == nil {
 		err = e
 	}

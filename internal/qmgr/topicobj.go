@@ -52,7 +52,9 @@ func (subs *Subscriptions) topicApplied(old, next *Def) {
 }
 
 // TopicPath returns the topic objects whose authority records apply to a topic string, from the nearest up to the root.
-func (subs *Subscriptions) TopicPath(topic string) (names []string) {
+func (subs *Subscriptions) TopicPath(topic string) []string { return subs.appendTopicPath(nil, topic) }
+
+func (subs *Subscriptions) appendTopicPath(names []string, topic string) []string {
 	for topic != "" {
 		if o := subs.m.catalog.ByTopic(topic); o != nil && o.Def() != nil {
 			names = append(names, o.Name)

@@ -102,7 +102,8 @@ type Conn interface {
 	PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error
 	// PutDelayed puts a message that is delivered at the time that its MQRFH2 names.
 	PutDelayed(ctx context.Context, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte) error
-	Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error
+	// Put1By is MQPUT1; by is as in PutBy.
+	Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error
 	// Get waits as the options say, or until ctx ends: then it fails, and no message has left its queue. It returns at most
 	// max bytes of the body, and the length of the whole; of a message that stays because it is longer (2080) all of it.
 	Get(ctx context.Context, hobj int32, md *mqi.MD, gmo *mqi.GMO, max int) (body []byte, total int, err error)
@@ -166,6 +167,9 @@ type fastPuts interface {
 	// PutAgain repeats it with other data, which are lent. With false nothing has happened, and the message has to go through
 	// PutBy.
 	PutAgain(by any, body []byte) bool
+
+	// Put1HandsOff reports whether the reader is to run an MQPUT1 to a topic.
+	Put1HandsOff() bool
 
 	// Gather says that PutBy may leave the copies of an asynchronous publication to Deliver. That follows before any other
 	// call, and before bodies that were lent are used again.

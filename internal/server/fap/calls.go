@@ -23,6 +23,9 @@ func (c *conv) serveNow(m call) (served bool, err error) {
 	if m.h.Type == wire.MQPUT {
 		return c.putNow(m)
 	}
+	if m.h.Type == wire.MQPUT1 {
+		return c.publishNow(m)
+	}
 	a, b, err := decode(m.h, m.body)
 	if err != nil {
 		return true, c.badStructure(m, err)
@@ -104,7 +107,7 @@ func (c *conv) verb(m call, a wire.API, b wire.Body) error {
 	case *wire.Put:
 		return c.put(m, a, b, false)
 	case *wire.Put1:
-		return c.put1(m, b)
+		return c.put1(m, b, nil)
 	case *wire.Get:
 		_, err := c.get(m, a, b)
 		return err
@@ -218,24 +221,27 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 // runWoken sends the messages that a verb has made available, when its own answer is on its way.
 func (c *conv) runWoken() { c.conn.RunWoken(c) }
 
-func (c *conv) put1(m call, b *wire.Put1) error {
-	od, md, pmo := b.OD, b.MD, b.PMO
+// put1 serves MQPUT1, and changes b. by is as in Conn.PutBy.
+func (c *conv) put1(m call, b *wire.Put1, by any) error {
+	od, md, pmo := &b.OD, &b.MD, &b.PMO
+	options, odVersion, mdVersion, pmoVersion := pmo.Options, od.Version, md.Version, pmo.Version
+	odRoom, pmoRoom := len(od.ResponseRecords), len(pmo.ResponseRecords)
 	err := c.tooLong("MQPUT1", len(b.Data))
 	if err != nil {
-		c.countAsync(-1, od.ObjectName, &md, &pmo, err)
+		c.countAsync(-1, od.ObjectName, md, pmo, err)
 	} else {
-		err = c.conn.Put1(c.ctx, &od, &md, &pmo, b.Data)
+		err = c.conn.Put1By(c.ctx, by, od, md, pmo, b.Data)
 	}
-	c.notePut(&md, b.PMO.Options, err)
-	od.ResponseRecords = roomFor(len(b.OD.ResponseRecords), od.ResponseRecords)
-	pmo.ResponseRecords = roomFor(len(b.PMO.ResponseRecords), pmo.ResponseRecords)
+	c.notePut(md, options, err)
+	od.ResponseRecords = roomFor(odRoom, od.ResponseRecords)
+	pmo.ResponseRecords = roomFor(pmoRoom, pmo.ResponseRecords)
 	defer c.runWoken()
-	if b.PMO.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
+	if options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
 		return nil
 	}
-	md.Version, pmo.Version = b.MD.Version, b.PMO.Version
-	replyOD(&od, b.OD.Version)
-	r := &wire.Put1Reply{OD: od, PutReply: wire.PutReply{MD: md, PMO: pmo, DataLength: int32(len(b.Data))}}
+	md.Version, pmo.Version = mdVersion, pmoVersion
+	replyOD(od, odVersion)
+	r := &wire.Put1Reply{OD: *od, PutReply: wire.PutReply{MD: *md, PMO: *pmo, DataLength: int32(len(b.Data))}}
 	return c.reply(m.h, api(err, -1), r)
 }
 

@@ -61,6 +61,7 @@ type conv struct {
 	waitsNow int  // gets that wait
 	flow     flow // of puts that are not answered; the reader's, also while it is not the owner
 	puts     *wire.PutDecoder
+	puts1    *wire.Put1Decoder
 	again    bool        // what puts has read last was put by PutBy, and can be repeated
 	putHead  wire.Header // its header
 	taker    *conv       // who was handed the message of the put in progress
@@ -306,7 +307,7 @@ func (c *conv) take(h wire.Header, body []byte) error {
 		c.k.counts.lastCall.Store(c.k.lastRead.Load())
 	}
 	m := call{h: h, body: body, lent: true}
-	here := quick(h.Type) || settles(h.Type) && c.k.alone()
+	here := quick(h.Type) || (settles(h.Type) || h.Type == wire.MQPUT1) && c.k.alone()
 	c.mu.Lock()
 	switch h.Type {
 	case wire.MQGET:

@@ -117,7 +117,7 @@ func (f *flow) waited(useful bool) {
 
 // near looks at the queue, and reports whether its getters have all but kept up since the last look.
 func (f *flow) near() bool {
-	if f.of == nil {
+	if f.of == nil || f.hobj == noHandle {
 		return false
 	}
 	put, got, depth := f.of.Passed(f.hobj)

@@ -111,10 +111,10 @@ func (c conn) Close(ctx context.Context, hobj, options int32) error {
 	return c.Conn.Close(ctx, qmgr.Handle(hobj), options)
 }
 
-// Put1 leaves out the message handles of the options: they are the client's own, and their properties are in the data.
-func (c conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
+// Put1By leaves out the message handles of the options: they are the client's own, and their properties are in the data.
+func (c conn) Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
 	defer withoutHandles(pmo)()
-	return c.Conn.Put1(ctx, od, md, pmo, body)
+	return c.Conn.Put1By(ctx, by, od, md, pmo, body)
 }
 
 // Consuming implements fap.Conn.
