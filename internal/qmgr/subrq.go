@@ -83,6 +83,7 @@ func (subs *Subscriptions) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n i
 	for r := search.Next(); r != nil; r = search.Next() {
 		got, rc := subs.putRetained(u, s, r, upTo)
 		if rc == 0 {
+			subs.storeEarly(u)
 			rc = subs.m.spillUnit(u)
 		}
 		if n += got; rc != 0 {

@@ -64,6 +64,7 @@ type uow struct {
 
 	summary              *unitSummary // nil unless a connection began the unit
 	notedPuts, notedGets int32        // entries that Conn.noteWork has seen
+	stored               int32        // the first so many puts are in the store already; see storeEarly
 
 	// The flags are together to avoid padding: every put allocates a unit.
 	cancelled    bool // it has got a message that it put
@@ -71,6 +72,7 @@ type uow struct {
 	deliverFirst bool // see Conn.DeliverFirst
 	dropsPuts    bool // see applyResets
 	streamed     bool // it puts a streaming copy, of which no further copy is made
+	storesLate   bool // storeEarly has given up
 	recovered    bool // it commits a branch that an earlier run prepared
 
 	ended bool // committed, joined to another one or taken back

@@ -93,6 +93,9 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 	defer b.q.mu.Unlock()
 	for b.shown < len(b.puts) {
 		p := u.puts[b.puts[b.shown]]
+		if b.puts[b.shown] < int(u.stored) {
+			late.Remove(b.q.qid, b.q.msgs.At(p.slot).Seq, false)
+		}
 		b.shown++
 		b.q.msgs.Drop(p.slot)
 	}

@@ -100,4 +100,6 @@ func (u *uow) dropCancelled() {
 }
 
 // empty reports whether committing the unit would change nothing. Cancelled puts may leave trigger messages and counts.
-func (u *uow) empty() bool { return u.tx.Len() == 0 && len(u.retained) == 0 && !u.cancelled }
+func (u *uow) empty() bool {
+	return u.tx.Len() == 0 && len(u.retained) == 0 && u.stored == 0 && !u.cancelled
+}

@@ -107,6 +107,12 @@ func (t *Tx) Grow(n int) {
 	}
 }
 
+// Reuse empties a unit without persistent intents that Submit has completed, and keeps its memory.
+func (t *Tx) Reuse() {
+	clear(t.ops)
+	*t = Tx{ops: t.ops[:0]}
+}
+
 func (t *Tx) add(o op) {
 	t.ops = append(t.ops, o)
 	t.bytes += len(o.a) + len(o.b)
