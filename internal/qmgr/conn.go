@@ -114,7 +114,8 @@ type Conn struct {
 	parked  []*waiter     // gets that wait without a goroutine; under mu
 	paced   *pacedPut     // under verb
 
-	put1 *put1Memory // nil before the first MQPUT1 to a topic; under verb
+	repeatsPut1 bool        // Put1Again can repeat the last call; under verb
+	put1        *put1Memory // nil before the first MQPUT1 to a topic; under verb
 
 	batch       *putBatch // see shared_batch.go
 	batchesPuts bool
@@ -201,7 +202,7 @@ func (c *Conn) begin(op, object string) error {
 		c.verb.Unlock()
 		return mqi.E(op, object, mqi.MQRC_HCONN_ERROR)
 	}
-	c.again.h = nil
+	c.again.h, c.repeatsPut1 = nil, false
 	return nil
 }
 

@@ -179,6 +179,9 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	}
 	p.body = published(p.head, p.body)
 	attrs := h.topic.attrs(c.m.subs.tree)
+	if p.attrs != nil {
+		*p.attrs = attrs
+	}
 	switch {
 	case attrs[pubsub.MCAST] == "ONLY":
 		return mqi.MQRC_MULTICAST_ONLY

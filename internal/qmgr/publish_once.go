@@ -18,6 +18,8 @@ type put1Memory struct {
 
 	unit    *put1Unit
 	message *put1Message
+
+	last lastPublished
 }
 
 type put1Unit struct {

@@ -3,12 +3,13 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 )
 
 // The path of a put. An MQPUT to a queue, a topic or a distribution list, delayed or not, passes the stages of
 // putting.run. The parts for each kind of destination are in put_queue.go, publish.go, distlist.go and delay.go.
-// PutAgain and putAs skip the stages. Every put that adds an index entry passes enqueueAlone.
+// PutAgain, Put1Again and putAs skip the stages. Every put that adds an index entry passes enqueueAlone.
 
 // putting is one put on its way through the stages.
 type putting struct {
@@ -22,6 +23,8 @@ type putting struct {
 	by   any   // passed to Wakers; nil rules out handoff
 	due  int64 // when a delayed message is to be delivered, in Unix milliseconds
 	list *uow  // collects the puts of a distribution list outside syncpoint
+
+	attrs *pubsub.Attrs // if it is not nil, admit leaves the topic's attributes there
 
 	// Set by route.
 	to *handle // h, or the handle that a router chose for this message

@@ -59,7 +59,7 @@ func (c *Conn) Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *
 		return err
 	}
 	defer c.verb.Unlock()
-	opts := int32(mqi.MQOO_OUTPUT)
+	qm, opts := c.m.QmgrDef(), int32(mqi.MQOO_OUTPUT)
 	for _, p := range put1Options {
 		if pmo.Options&p[0] != 0 {
 			opts |= p[1]
@@ -75,8 +75,10 @@ func (c *Conn) Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *
 	p := putting{c: c, op: "MQPUT1", h: h, md: md, pmo: pmo, body: body, by: by}
 	if c.put1.owns(h) {
 		defer p.endPut1()
+		err = p.runOnce(qm)
+	} else {
+		err = p.run()
 	}
-	err = p.run()
 	if h.list == nil {
 		c.putDone("MQPUT1", h, md, len(body), err)
 	} else if mixed(err) { // MQPUT1 answers in the records of the object descriptor

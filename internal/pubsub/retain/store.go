@@ -149,6 +149,18 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 	return s.disk.Submit(tx), changes
 }
 
+// ApplyUnseen applies a nonpersistent publication at once, unless it concerns the disk or a subscription that is newer than seen.
+// It keeps no reference to a body of up to InlineBody bytes.
+func (s *Store) ApplyUnseen(c *Change, seen uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.subscriptions.Load() != seen || s.mayHaveEntry(c) {
+		return false
+	}
+	s.applyNow([]*Change{c})
+	return true
+}
+
 func (c *Change) stored() bool { return c.Head != nil && c.Persistent }
 
 func (c *Change) onlyRecord() bool { return c.Head == nil && c.Record != nil }

@@ -170,6 +170,8 @@ type fastPuts interface {
 
 	// Put1HandsOff reports whether the reader is to run an MQPUT1 to a topic.
 	Put1HandsOff() bool
+	// Put1Again repeats the last call, an MQPUT1, with another topic string and lent data. With false it has to go through Put1By.
+	Put1Again(topic string, body []byte) bool
 
 	// Gather says that PutBy may leave the copies of an asynchronous publication to Deliver. That follows before any other
 	// call, and before bodies that were lent are used again.

@@ -227,6 +227,7 @@ func (c *conv) put1(m call, b *wire.Put1, by any) error {
 	options, odVersion, mdVersion, pmoVersion := pmo.Options, od.Version, md.Version, pmo.Version
 	odRoom, pmoRoom := len(od.ResponseRecords), len(pmo.ResponseRecords)
 	err := c.tooLong("MQPUT1", len(b.Data))
+	c.again1 = err == nil && by != nil
 	if err != nil {
 		c.countAsync(-1, od.ObjectName, md, pmo, err)
 	} else {

@@ -62,6 +62,7 @@ type conv struct {
 	flow     flow // of puts that are not answered; the reader's, also while it is not the owner
 	puts     *wire.PutDecoder
 	puts1    *wire.Put1Decoder
+	again1   bool        // the connection's last MQPUT1 is the one that puts1 has read last, and named only a topic string
 	again    bool        // what puts has read last was put by PutBy, and can be repeated
 	putHead  wire.Header // its header
 	taker    *conv       // who was handed the message of the put in progress
@@ -279,7 +280,7 @@ func (c *conv) cleanup() {
 
 // setConn sets the connection, and forgets the put and the get of the previous one.
 func (c *conv) setConn(conn Conn) {
-	c.conn, c.again, c.held1 = conn, false, heldGet{}
+	c.conn, c.again, c.again1, c.held1 = conn, false, false, heldGet{}
 }
 
 // drop forgets the messages that nobody will serve.

@@ -19,10 +19,16 @@ func (c *conv) publishNow(m call) (served bool, err error) {
 	if c.puts1 == nil {
 		c.puts1 = &wire.Put1Decoder{}
 	}
-	b, _, err := c.puts1.Decode(m.body, codec)
+	b, repeats, err := c.puts1.Decode(m.body, codec)
 	defer func() { b.Data = nil }()
 	if err != nil {
+		c.again1 = false
 		return true, c.badStructure(m, err)
+	}
+	od := &b.OD
+	plain := od.Version == 4 && od.RecsPresent == 0 && od.ObjectName == "" && od.ObjectQMgrName == "" && od.SelectionString == ""
+	if repeats && plain && c.again1 && c.tooLong("MQPUT1", len(b.Data)) == nil && c.conn.Put1Again(od.ObjectString, b.Data) {
+		return true, nil
 	}
 	b.Data = bytes.Clone(b.Data)
 	if b.MD.Persistence != mqi.MQPER_NOT_PERSISTENT {
@@ -31,6 +37,7 @@ func (c *conv) publishNow(m call) (served bool, err error) {
 	async := b.PMO.Options&mqi.MQPMO_ASYNC_RESPONSE != 0
 	c.taker = nil
 	c.waitDisk(func() { err = c.put1(m, b, c) })
+	c.again1 = plain && c.again1
 	if async {
 		c.overtaken(noHandle)
 	}

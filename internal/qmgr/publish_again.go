@@ -1,0 +1,104 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+)
+
+// Programs fill a topic tree with calls of MQPUT1 that differ only in their topic string and data. If nobody subscribes, such a call
+// keeps the last one's header. Everything that depends on the topic is checked again: authority, attributes and the tree's limits.
+
+// lastPublished is the connection's last call, if Conn.repeatsPut1 is set.
+type lastPublished struct {
+	qm    *Def // read before anything depended on it
+	attrs pubsub.Attrs
+	head  msghead.Head
+	pmo   mqi.PMO // as it was given
+
+	change  retain.Change
+	encoded []byte
+}
+
+// mayRepeat reports whether the call is of a kind that Put1Again can repeat.
+func (p *putting) mayRepeat() bool {
+	md, options := p.md, p.pmo.Options
+	return options&^(againOptions|mqi.MQPMO_RETAIN) == 0 && options&mqi.MQPMO_ASYNC_RESPONSE != 0 &&
+		(md.MsgID.IsZero() || options&mqi.MQPMO_NEW_MSG_ID != 0) && len(p.h.res.path) == 0 && !hasHeader(md.Format) && md.ReplyToQ == ""
+}
+
+// runOnce is run for an MQPUT1 to a topic. qm is the queue manager's definition before the open.
+func (p *putting) runOnce(qm *Def) error {
+	if !p.mayRepeat() {
+		return p.run()
+	}
+	last := &p.c.put1.last
+	last.qm, last.pmo, p.attrs = qm, *p.pmo, &last.attrs
+	err := p.run()
+	if err == nil && p.reused != nil && p.matched == 0 && p.head.Props == nil && p.head.Expire == 0 && !p.persistent() && !p.c.spillFailed {
+		last.head, p.c.repeatsPut1 = *p.head, true
+	}
+	return err
+}
+
+// Put1Again repeats the connection's last call, an asynchronous MQPUT1, with another topic string and other data, which stay the
+// caller's. With false the message has to be put by Put1.
+func (c *Conn) Put1Again(topic string, body []byte) bool {
+	if !c.repeatsPut1 || len(body) > retain.InlineBody || c.begin("MQPUT1", "") != nil { // which ends what could be repeated
+		return false
+	}
+	defer c.verb.Unlock()
+	m, subs, last := c.m, &c.m.subs, &c.put1.last
+	if m.QmgrDef() != last.qm || c.quiescing() != 0 || m.opt.Trace.Observed() || m.distributing() || subs.retain.KeepsRecords() {
+		return false
+	}
+	if _, _, err := m.topicOf("", topic); err != nil || pubsub.IsAdminTopic(topic) || !c.grantsPublish(topic) {
+		return false
+	}
+	seen := subs.retain.Subscriptions()
+	c.matches = subs.tree.Match(c.matches[:0], topic)
+	if len(c.matches) > 0 {
+		return false
+	}
+	md := &last.head.MD
+	pub, err := subs.tree.OpenBriefly(topic, c.opt.ApplName)
+	if err != nil {
+		c.countAsync(nil, mqi.MQOT_TOPIC, "", md, &last.pmo, mqi.Wrap("MQPUT1", topic, pubsubRC(err), err))
+		return true
+	}
+	defer subs.tree.ClosePublisher(pub)
+	if pub.ResolveAll(subs.tree) != last.attrs {
+		return false
+	}
+	now := m.opt.Clock.Now()
+	if last.pmo.Options&mqi.MQPMO_RETAIN == 0 {
+		m.Discarded(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: topic})
+	} else if rc := subs.mayRetain(pub, c.uncommittedTopics()); rc != 0 {
+		err = mqi.E("MQPUT1", topic, rc)
+	} else {
+		md.MsgID = m.newID("AMQ ")
+		if last.pmo.Options&mqi.MQPMO_NEW_CORREL_ID != 0 {
+			md.CorrelID = m.newID("AMQ ")
+		}
+		md.PutDate, md.PutTime = m.stamps.Of(now)
+		last.head.PutNanos = now.UnixNano()
+		last.encoded = msghead.Append(last.encoded[:0], &last.head)
+		last.change = retain.Change{Topic: topic, Head: last.encoded, Body: body, Handle: pub}
+		applied := subs.retain.ApplyUnseen(&last.change, seen)
+		last.change = retain.Change{}
+		if !applied {
+			return false
+		}
+	}
+	if err == nil {
+		m.look.published(topic, now)
+	}
+	h := &c.put1.h
+	h.conn, h.name, h.objType = c, topic, mqi.MQOT_TOPIC
+	c.putDone("MQPUT1", h, md, len(body), err)
+	c.countAsync(nil, mqi.MQOT_TOPIC, "", md, &last.pmo, err)
+	c.repeatsPut1 = err == nil
+	return true
+}
