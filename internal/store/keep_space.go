@@ -149,10 +149,11 @@ func (v *volatile) messageSize(q QID, s Seq) int64 {
 	if m == nil {
 		return 0
 	}
-	if r, ok := m.mem[s]; ok {
+	if r, ok := m.inMemory(s); ok {
 		return r.volatileSize().inMemory
 	}
-	return m.file[s].size()
+	at, _ := m.file.get(s)
+	return at.size()
 }
 
 // allocateKept gives the next kept file its space in advance, so that other programs cannot take it. After a failure the ledger

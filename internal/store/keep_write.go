@@ -83,11 +83,12 @@ func (v *volatile) toSave() (inMemory, spilled []keptMessage, file vfs.File) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.spill.draining = true
+	spilled = make([]keptMessage, 0, v.spill.live)
 	for q, m := range v.queues {
 		for s := range m.mem {
 			inMemory = append(inMemory, keptMessage{q: q, s: s})
 		}
-		for s, at := range m.file {
+		for s, at := range m.file.all {
 			spilled = append(spilled, keptMessage{q, s, byteRange{at.off, at.size()}})
 		}
 	}

@@ -24,7 +24,8 @@ func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
 	if err := s.Commit(t.Context(), tx); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.spill.f.WriteAt([]byte{0}, s.vol.queues[2].file[2].off+500); err != nil {
+	at, _ := s.vol.queues[2].file.get(2)
+	if _, err := s.spill.f.WriteAt([]byte{0}, at.off+500); err != nil {
 		t.Fatal(err)
 	}
 	saved := 0

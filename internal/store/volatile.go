@@ -11,7 +11,7 @@ import (
 )
 
 // Nonpersistent messages: in memory up to a bound, and beyond it in the spill file, head and body. Of one in the file 24
-// bytes and its number stay in memory, in a map without pointers, which the garbage collector never looks into. A unit's
+// bytes stay in memory, in pages without pointers, which the garbage collector never looks into. A unit's
 // puts are staged (room taken, nothing visible) before the unit is submitted and applied when it is durable.
 
 const (
@@ -44,15 +44,24 @@ func (r *stagedPut) volatileSize() volatileSize {
 
 // vqueue holds the messages of a queue. A message is in mem or in file.
 type vqueue struct {
-	mem        map[Seq]vrec
-	file       map[Seq]extent
-	heads      map[Seq][]byte // of messages in the file whose new head could not be written there
-	most, wide int            // the size of mem and file at their largest: a map never shrinks by itself
-	size       volatileSize
-	kept       bool // it is one of keptQueues
+	mem     map[Seq]vrec
+	file    extentTable
+	heads   map[Seq][]byte // of messages in the file whose new head could not be written there
+	most    int            // the size of mem at its largest: a map never shrinks by itself
+	highest Seq            // no message in mem is later
+	size    volatileSize
+	kept    bool // it is one of keptQueues
 }
 
-func (m *vqueue) len() int { return len(m.mem) + len(m.file) }
+func (m *vqueue) len() int { return len(m.mem) + m.file.n }
+
+// inMemory saves most spilled messages of a deep queue a search of the map.
+func (m *vqueue) inMemory(s Seq) (r vrec, ok bool) {
+	if s <= m.highest {
+		r, ok = m.mem[s]
+	}
+	return r, ok
+}
 
 type volatile struct {
 	mu     invariants.RankedRW[invariants.Leaf]
@@ -247,14 +256,10 @@ func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 	v.count(m, r.volatileSize(), 1)
 	if r.spilled {
 		v.spill.ahead.forget(byteRange{r.at.off, r.at.size()})
-		if m.file == nil {
-			m.file = map[Seq]extent{}
-		}
-		m.file[s] = r.at
-		m.wide = max(m.wide, len(m.file))
+		m.file.set(s, r.at)
 	} else {
 		m.mem[s] = r.vrec
-		m.most = max(m.most, len(m.mem))
+		m.most, m.highest = max(m.most, len(m.mem)), max(m.highest, s)
 	}
 }
 
@@ -284,14 +289,14 @@ func (v *volatile) newQueue(more int) *vqueue {
 
 // release takes a message out of m, and gives its room back.
 func (v *volatile) release(m *vqueue, s Seq) bool {
-	if r, ok := m.mem[s]; ok {
+	if r, ok := m.inMemory(s); ok {
 		v.mem -= r.size()
 		v.count(m, r.volatileSize(), -1)
 		delete(m.mem, s)
 		m.mem = shrink(m.mem, &m.most)
 		return true
 	}
-	at, ok := m.file[s]
+	at, ok := m.file.get(s)
 	if !ok {
 		return false
 	}
@@ -299,8 +304,7 @@ func (v *volatile) release(m *vqueue, s Seq) bool {
 	v.count(m, at.volatileSize(), -1)
 	v.mem -= int64(len(m.heads[s]))
 	delete(m.heads, s)
-	delete(m.file, s)
-	m.file = shrink(m.file, &m.wide)
+	m.file.remove(s)
 	return true
 }
 
@@ -338,7 +342,7 @@ func (v *volatile) dropQueue(q QID) {
 	for _, r := range m.mem {
 		v.mem -= r.size()
 	}
-	for _, at := range m.file {
+	for _, at := range m.file.all {
 		v.spill.free(at)
 	}
 	for _, h := range m.heads {
@@ -354,14 +358,14 @@ func (v *volatile) setHead(q QID, s Seq, head []byte) {
 	if m == nil {
 		return
 	}
-	if r, ok := m.mem[s]; ok {
+	if r, ok := m.inMemory(s); ok {
 		v.mem += int64(len(head) - len(r.head))
 		v.count(m, volatileSize{inMemory: int64(len(head) - len(r.head))}, 1)
 		r.head = head
 		m.mem[s] = r
 		return
 	}
-	at, ok := m.file[s]
+	at, ok := m.file.get(s)
 	if !ok {
 		return
 	}
@@ -370,7 +374,7 @@ func (v *volatile) setHead(q QID, s Seq, head []byte) {
 	if len(head) == int(at.head) {
 		now, err := v.spill.setHead(at, head)
 		if err == nil {
-			m.file[s] = now
+			m.file.set(s, now)
 			return
 		}
 	}
@@ -392,7 +396,7 @@ func (v *volatile) readToSave(q QID, s Seq, buf []byte) (rec Rec, ok bool, err e
 	v.mu.RLock()
 	var spilled extent
 	if m := v.queues[q]; m != nil {
-		spilled = m.file[s]
+		spilled, _ = m.file.get(s)
 	}
 	v.mu.RUnlock()
 	membudget.CollectFor(int64(spilled.body))
@@ -406,10 +410,10 @@ func (v *volatile) readWith(q QID, s Seq, buf []byte, inMemory func(Rec) Rec) (r
 	if m == nil {
 		return Rec{}, false, nil
 	}
-	if r, ok := m.mem[s]; ok {
+	if r, ok := m.inMemory(s); ok {
 		return inMemory(Rec{Head: r.head, Body: r.body}), true, nil
 	}
-	at, ok := m.file[s]
+	at, ok := m.file.get(s)
 	if !ok {
 		return Rec{}, false, nil
 	}
@@ -433,7 +437,8 @@ func (v *volatile) seqs(q QID) []Seq {
 	for s := range m.mem {
 		out = append(out, s)
 	}
-	for s := range m.file {
+	slices.Sort(out) // these usually come first, and then the second sort has nothing to do
+	for s := range m.file.all {
 		out = append(out, s)
 	}
 	slices.Sort(out)
@@ -456,9 +461,9 @@ func (v *volatile) live(q QID, s Seq) (l Live, ok bool, err error) {
 	}
 	var head []byte
 	n := uint32(0)
-	if r, in := m.mem[s]; in {
+	if r, in := m.inMemory(s); in {
 		head, n, ok = r.head, uint32(len(r.body)), true
-	} else if at, in := m.file[s]; in {
+	} else if at, in := m.file.get(s); in {
 		if head, ok = m.heads[s]; !ok {
 			head, err = v.spill.readHead(at)
 		}
