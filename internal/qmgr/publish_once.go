@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -16,16 +15,9 @@ type put1Memory struct {
 	topic topicHandle
 	path  []string
 
-	unit    *put1Unit
 	message *put1Message
 
 	last lastPublished
-}
-
-type put1Unit struct {
-	uow
-	oneChange  [1]*retain.Change
-	oneDiscard [1]discard.Event
 }
 
 type put1Message struct {
@@ -80,33 +72,16 @@ func (p *putting) newChange() (*retain.Change, []byte) {
 	return &p.reused.change, p.pub.appendRetainedHead(p.reused.encoded[:0])
 }
 
-// newUnit returns an empty unit of work for a publication.
-func (p *putting) newUnit() *uow {
-	o := p.c.put1
-	if !o.owns(p.h) {
-		return &uow{dry: p.c.dry}
-	}
-	if o.unit == nil {
-		o.unit = new(put1Unit)
-	}
-	u := o.unit
-	u.retained, u.discards = u.oneChange[:0], u.oneDiscard[:0]
-	return &u.uow
-}
-
-// endPut1 closes the topic and clears the memory. What has been written to the log, or has not ended in order, is not used again.
+// endPut1 closes the topic and clears the memory. A message whose unit of work was not recycled is not used again either.
 func (p *putting) endPut1() {
 	o := p.c.put1
 	p.c.m.subs.tree.ClosePublisher(o.topic.pub)
 	o.h, o.res, o.topic = handle{}, resolved{}, topicHandle{}
-	if u := p.unit; u != nil && (!u.ended || u.back || u.tx.Persistent() && !p.syncpoint()) {
-		o.unit, o.message = nil, nil
-		return
-	}
-	if p.unit != nil && o.unit != nil {
-		*o.unit = put1Unit{}
-	}
-	if p.reused != nil {
+	switch {
+	case p.reused == nil:
+	case p.unit != nil:
+		o.message = nil
+	default:
 		*p.reused = put1Message{}
 	}
 }

@@ -39,11 +39,12 @@ type putting struct {
 	warn       mqi.RC
 
 	// Set by stage.
-	unit    *uow    // the connection's or a new one; nil if there is nothing to commit
-	counted int     // messages that count against MAXUMSGS
-	matched int     // subscriptions and queue managers that a publication is for
-	handoff handoff // the getter that takes the message directly, if any
-	staging bool    // the message goes to the staging queue of delayed messages
+	unit    *uow     // the connection's or a new one; nil if there is nothing to commit
+	pooled  *putUnit // has unit, if that can be used again
+	counted int      // messages that count against MAXUMSGS
+	matched int      // subscriptions and queue managers that a publication is for
+	handoff handoff  // the getter that takes the message directly, if any
+	staging bool     // the message goes to the staging queue of delayed messages
 
 	// Set by commit.
 	durable bool // unit is durable and not yet visible
@@ -178,6 +179,7 @@ func (p *putting) release() {
 	if p.unit != nil && p.unit != p.c.work {
 		p.c.m.leftover(p.unit)
 	}
+	p.recycleUnit()
 }
 
 func (p *putting) commitFailed(cause error) error {

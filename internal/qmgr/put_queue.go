@@ -67,7 +67,10 @@ func (p *putting) stageOnQueue() mqi.RC {
 	if p.lent && !borrow {
 		p.body = append([]byte(nil), p.body...)
 	}
-	pieces := cutUp(p.head, p.body, p.segmentLen)
+	pieces := []piece{{head: p.head, body: p.body}}
+	if p.segmentLen != 0 {
+		pieces = cutUp(p.head, p.body, p.segmentLen)
+	}
 	n := len(pieces)
 	for i := 0; i < len(pieces) && !to.res.remote; i++ { // a remote queue manager confirms arrival itself
 		pieces[i].reports = c.arrived(pieces[i].head, pieces[i].body)
@@ -82,7 +85,11 @@ func (p *putting) stageOnQueue() mqi.RC {
 	case c.work != nil && !p.syncpoint() && len(pieces) > 1 && p.persistent():
 		return mqi.MQRC_UOW_NOT_AVAILABLE
 	default:
-		p.unit = &uow{lent: borrow, dry: c.dry}
+		p.unit = p.newUnit()
+		p.unit.lent = borrow
+		if borrow {
+			p.unit.tx.Borrow()
+		}
 	}
 	for i := range pieces {
 		if rc := c.enqueuePiece(p.unit, to, &pieces[i]); rc != 0 {
@@ -92,11 +99,16 @@ func (p *putting) stageOnQueue() mqi.RC {
 	return 0
 }
 
-// storeCopies reports whether only the store sees the body, and has written and forgotten it before the put returns.
+// storeCopies reports whether only the store sees the body, and has written or copied it before the put returns.
 func (p *putting) storeCopies() bool {
 	q := p.to.queue
-	return len(p.body) > store.MaxKept && p.persistent() && !p.syncpoint() && p.list == nil && p.segmentLen == 0 &&
-		p.head.MD.Report == 0 && !p.to.res.remote && q.shared == nil && q.cfg.Load().deftype != "TEMPDYN"
+	switch {
+	case p.syncpoint(), p.list != nil, p.segmentLen != 0, p.head.MD.Report != 0, p.to.res.remote, q.shared != nil:
+		return false
+	case p.persistent():
+		return len(p.body) > store.MaxKept && q.cfg.Load().deftype != "TEMPDYN"
+	}
+	return p.c.m.opt.Sharing == nil && !p.c.m.opt.NoFastPaths
 }
 
 // queueResult also advances the handle in logical order.

@@ -20,9 +20,6 @@ type piece struct {
 
 // cutUp makes segments of at most limit bytes; 0 is for a message that fits.
 func cutUp(head *msghead.Head, body []byte, limit int) []piece {
-	if limit == 0 {
-		return []piece{{head: head, body: body}}
-	}
 	limit -= limit % segmentUnit
 	last := head.MD.MsgFlags&mdcheck.SegmentFlags != mqi.MQMF_SEGMENT // the message is no segment, or the last one
 	out := make([]piece, 0, len(body)/limit+1)

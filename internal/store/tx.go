@@ -13,6 +13,7 @@ type Tx struct {
 	bytes      int
 	persistent bool
 	awaited    bool
+	borrows    bool
 	place      commit.Reservation // set by Admit
 
 	spilledOps, spilledBytes int // how far SpillBodies has come
@@ -86,6 +87,9 @@ func (t *Tx) Unset(table Table, key []byte) {
 // The waiter may then do the work, also that of others.
 func (t *Tx) Await() { t.awaited = true }
 
+// Borrow says that the bodies of nonpersistent puts are the caller's again when the unit has ended. It must be submitted whole.
+func (t *Tx) Borrow() { t.borrows = true }
+
 // Len is the number of intents, Bytes their size without overhead.
 func (t *Tx) Len() int   { return len(t.ops) }
 func (t *Tx) Bytes() int { return t.bytes }
@@ -107,7 +111,7 @@ func (t *Tx) Grow(n int) {
 	}
 }
 
-// Reuse empties a unit without persistent intents that Submit has completed, and keeps its memory.
+// Reuse empties a unit that has been joined to another, or has completed without persistent intents, and keeps its memory.
 func (t *Tx) Reuse() {
 	clear(t.ops)
 	*t = Tx{ops: t.ops[:0]}

@@ -128,7 +128,11 @@ func (v *volatile) takePut(t *Tx, o *op) (stagedPut, error) {
 	if err != nil {
 		return stagedPut{}, err
 	}
-	return v.take(t, o.q, o.a, body)
+	r, err := v.take(t, o.q, o.a, body)
+	if t.borrows {
+		r.body = slices.Clone(r.body) // a spilled message has none
+	}
+	return r, err
 }
 
 func (v *volatile) take(t *Tx, q QID, head, body []byte) (stagedPut, error) {

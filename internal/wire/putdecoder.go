@@ -5,12 +5,14 @@ import "bytes"
 // PutDecoder reads one MQPUT after the other. Messages of one program have most of their character fields in common, so that
 // the texts of the last one are used again where the bytes are the same.
 type PutDecoder struct {
-	d    Decoder
-	page uint16
-	put  Put
-	kept kept
-	head []byte // the last body, up to the length of its data
-	hobj int32
+	d     Decoder
+	page  uint16
+	order Order
+	put   Put
+	last  Put // without data, as it was decoded
+	kept  kept
+	head  []byte // the last body, up to the length of its data
+	hobj  int32
 }
 
 // kept are the character fields of MQMD and MQPMO, in the order of the structures.
@@ -21,14 +23,21 @@ type kept [11]struct {
 
 // Decode reads the body of an MQPUT. What it returns stays until the next call, and its data are a part of b.
 func (p *PutDecoder) Decode(b []byte, c Codec) (API, *Put, error) {
-	if p.page != c.Text.CCSID {
-		p.kept, p.page = kept{}, c.Text.CCSID
+	if p.page != c.Text.CCSID || p.order != c.Order {
+		p.kept, p.page, p.order, p.head = kept{}, c.Text.CCSID, c.Order, p.head[:0]
+	}
+	if _, data, ok := p.Again(b); ok && p.last.PMO.RecsPresent == 0 {
+		d := Decoder{b: b, o: p.d.o}
+		p.put = p.last
+		p.put.Data = data
+		return d.api(), &p.put, nil
 	}
 	p.d = Decoder{b: b, o: c.Order.order(), tx: c.Text, kept: &p.kept}
 	p.head = p.head[:0]
 	a := p.d.api()
 	p.put.decode(&p.d)
 	if p.d.err == nil {
+		p.last.MD, p.last.PMO = p.put.MD, p.put.PMO
 		p.head, p.hobj = append(p.head, b[:p.d.off-len(p.put.Data)-sizeLength]...), a.Hobj
 	}
 	p.d.b = nil
