@@ -69,20 +69,51 @@ func (t *trial) npmClassRate() error {
 	}, nil)
 }
 
+const fillRow = "NPMCLASS(HIGH): fill"
+
+func (t *trial) fillStream() error {
+	p := &natsPeer{sync: "2m"}
+	t.own(&p.proc)
+	if err := p.Start(t.dir); err != nil {
+		return err
+	}
+	conn, err := t.connect(p)
+	if err != nil {
+		return err
+	}
+	c, body := conn.(*natsConn), make([]byte, msgSize)
+	stream, err := c.js.CreateStream(bg, queueStream("IN"))
+	if err != nil {
+		return err
+	}
+	t.markIdle()
+	fill := func() error {
+		return repeatAndFlush(c, t.items, func(int) error { return c.PutAsync("IN", body, true) })
+	}
+	return t.timed(fillRow, t.items, fill, nil, streamDepth(stream))
+}
+
 func (t *trial) npmClassRestart() error {
+	if t.peer == withoutSyncs {
+		return t.fillStream()
+	}
 	c, err := t.startWithClass()
 	if err != nil {
 		return err
 	}
-	if err := t.timed("NPMCLASS(HIGH): fill", t.items, func() error { return t.fill(c) }, nil, c.depth("IN")); err != nil {
+	if err := t.timed(fillRow, t.items, func() error { return t.fill(c) }, nil, c.depth("IN")); err != nil {
 		return err
 	}
 	c.Close()
-	return t.timed("NPMCLASS(HIGH): stop and start", t.items, func() error {
+	err = t.timed("NPMCLASS(HIGH): stop and start", t.items, func() error {
 		if err := t.stop(&c.peer.proc); err != nil {
 			return err
 		}
 		_, err := t.runQmgrd(c.peer)
 		return err
 	}, func() error { return t.drain(c.peer) })
+	if err == nil {
+		t.recordCost("NPMCLASS(HIGH): fill, stop and start", t.items, t.total)
+	}
+	return err
 }

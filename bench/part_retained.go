@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -62,12 +63,14 @@ func (t *trial) retained(durable bool) error {
 		return err
 	}
 	branches := (t.items + topicsPerBranch - 1) / topicsPerBranch
-	if err := t.query(name+"query 1%", p, "a/+/c", retainedQueries, branches); err != nil {
+	if _, err := t.query(name+"query 1%", p, "a/+/c", retainedQueries, branches); err != nil {
 		return err
 	}
-	if err := t.query(name+"query all", p, "a/#", 1, t.items); err != nil { // this also counts what was published
+	first, err := t.query(name+"query all", p, "a/#", 1, t.items) // this also counts what was published
+	if err != nil {
 		return err
 	}
+	t.record(name+"first result of query all", metricP50, "ms", first.Seconds()*1000)
 	clearAll := func() error { return retain(t.items, nil) } // MQTT has no other way
 	if c, ok := c.(interface{ Clear() error }); ok {
 		clearAll = c.Clear
@@ -82,17 +85,28 @@ func (t *trial) retained(durable bool) error {
 }
 
 // tally counts the publications that subscribers receive.
-type tally struct{ atomic.Int64 }
+type tally struct {
+	atomic.Int64
+	first atomic.Pointer[time.Time]
+}
 
-func (t *tally) add(string, []byte)  { t.Add(1) }
+func (t *tally) add(string, []byte) {
+	if t.Load() == 0 {
+		t.first.CompareAndSwap(nil, new(time.Now()))
+	}
+	t.Add(1)
+}
+
 func (t *tally) count() (int, error) { return int(t.Load()), nil }
 
-// query times new subscribers, one after the other, until each has its retained publications.
-func (t *trial) query(row string, p Peer, filter string, subscribers, matches int) error {
+// query times new subscribers, one after the other, until each has its retained publications. It returns the wait for the first.
+func (t *trial) query(row string, p Peer, filter string, subscribers, matches int) (time.Duration, error) {
 	var conns closer
 	defer conns.close()
 	var got tally
-	return t.timed(row, subscribers*matches, func() error {
+	var began time.Time
+	err := t.timed(row, subscribers*matches, func() error {
+		began = time.Now()
 		for i := range subscribers {
 			c, err := conns.dial(p)
 			if err == nil {
@@ -107,4 +121,8 @@ func (t *trial) query(row string, p Peer, filter string, subscribers, matches in
 		}
 		return nil
 	}, nil, got.count)
+	if err != nil {
+		return 0, err
+	}
+	return got.first.Load().Sub(began), nil
 }

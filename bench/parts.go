@@ -32,6 +32,9 @@ const (
 	withPersistence = "qmgrd-persistent"
 )
 
+// withoutSyncs is a NATS stream in files, which are synced every two minutes.
+const withoutSyncs = "nats-2m"
+
 const (
 	minimumItems      = 100
 	maximumPartsScale = 1000
@@ -40,8 +43,9 @@ const (
 var parts = []part{
 	{"retained", 1_000_000, func(t *trial) error { return t.retained(true) }, []string{"nats"}},
 	{"retained-memory", 1_000_000, func(t *trial) error { return t.retained(false) }, []string{"nats", "mosquitto"}},
+	{"new-topics", 1_000_000, (*trial).newTopics, []string{"nats", "mosquitto"}},
 	{"npmclass-rate", 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
-	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence}},
+	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence, withoutSyncs}},
 	{"two-hops", 20_000, (*trial).twoHops, []string{viaChannels, "nats", "rabbit-quorum"}},
 	{"two-hops-backlog", 50_000, (*trial).twoHopsBacklog, []string{viaChannels}},
 	{"two-hops-idle", 200, (*trial).twoHopsIdle, []string{viaChannels}},
@@ -104,7 +108,7 @@ func runParts(dir string, reps int, peerNames []string) ([]Result, error) {
 	m := &matrix{dir: dir, reps: reps, out: results{at: map[string]int{}}}
 	err := m.measureParts(*partNames, peerNames)
 	if len(m.partRows) > 0 {
-		fmt.Print(m.partTables())
+		fmt.Print(m.partTables(), m.partDetails())
 	}
 	return m.out.order, err
 }

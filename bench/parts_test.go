@@ -41,10 +41,14 @@ func TestPartTablesShowLossesAndGrowth(t *testing.T) {
 	add("qmgrd", 100, 2)
 	add("nats", 100, 4)
 	add("qmgrd", 1000, 3)
-	for _, row := range []string{"| work | 100 | NATS | 4 (4–4) | 0.50 | 4.00 | 4 |",
+	add("mosquitto", 100, 3)
+	add(viaChannels, 100, 9)
+	for _, row := range []string{"| work | 100 | NATS | 2 (2–2) | 4 (4–4) | 0.50 | 2.00 | 2.00 |",
+		"| work | 100 | Mosquitto | 2.00 (2.00–2.00) | 3.00 (3.00–3.00) | 1.50 |",
+		"| work | 100 | NATS | 4 (4–4) | 0.50 | 4.00 | 4 |",
 		"| work | 100 | NATS | 4.00 (4.00–4.00) | 2.00 | 4.00 |",
 		"| work | 1,000 | qmgrd | 100 | 1.50 | 1.50 |"} {
-		if tables := m.partTables(); !strings.Contains(tables, row) {
+		if tables := m.partTables() + m.partDetails(); !strings.Contains(tables, row) {
 			t.Errorf("%q is not in\n%s", row, tables)
 		}
 	}

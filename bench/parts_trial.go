@@ -33,6 +33,7 @@ type trial struct {
 	idle     float64       // resident bytes of the servers before the work
 	endedCPU time.Duration // of servers that have stopped
 	endedRSS float64       // their peak, in bytes
+	total    cost          // of all timed rows
 }
 
 func (t *trial) cleanup(fn func()) { t.cleanups = append(t.cleanups, fn) }
@@ -166,10 +167,20 @@ func (t *trial) timed(row string, n int, work, check func() error, counters ...c
 	if err != nil {
 		return fmt.Errorf("%s: %w", row, err)
 	}
-	t.record(row, metricRate, "1/s", perSec(n, took))
-	t.record(row, metricItemCPU, "µs", (after-before).Seconds()*1e6/float64(n))
-	t.record(row, metricItemMemory, "B", max(0, peak-t.idle)/float64(t.items))
+	t.recordCost(row, n, cost{took, after - before, peak})
+	t.total = cost{t.total.took + took, t.total.cpu + after - before, max(t.total.peak, peak)}
 	return nil
+}
+
+type cost struct {
+	took, cpu time.Duration
+	peak      float64 // resident bytes
+}
+
+func (t *trial) recordCost(row string, n int, c cost) {
+	t.record(row, metricRate, "1/s", perSec(n, c.took))
+	t.record(row, metricItemCPU, "µs", c.cpu.Seconds()*1e6/float64(n))
+	t.record(row, metricItemMemory, "B", max(0, c.peak-t.idle)/float64(t.items))
 }
 
 func (t *trial) record(work, metric, unit string, v float64) {

@@ -286,6 +286,11 @@ func (c *qmgrdConn) retain(topic string, body []byte) error {
 	return c.c.Commit(bg)
 }
 
+// publishOnce is Publish with MQPUT1.
+func (c *qmgrdConn) publishOnce(topic string, body []byte) error {
+	return c.c.Publish(bg, topic, qmgrdMessage(body, false), mq.PubOptions{PutOptions: mq.PutOptions{Async: true}})
+}
+
 // Clear is the operator's CLEAR TOPICSTR of the whole tree of retained publications.
 func (c *qmgrdConn) Clear() error {
 	return c.peer.mqsc("CLEAR TOPICSTR('a/#') CLRTYPE(RETAINED)")

@@ -84,16 +84,20 @@ func (t *trial) sourcedStreams(shape tree) (*route, error) {
 				return repeatAndFlush(c, n, func(int) error { return c.addToBatch(&nats.Msg{Subject: "tree", Data: body}) })
 			}
 		case shape.isLeaf(i):
-			r.leaves = append(r.leaves, func() (int, error) {
-				info, err := stream.Info(bg)
-				if err != nil {
-					return 0, err
-				}
-				return int(info.State.Msgs), nil
-			})
+			r.leaves = append(r.leaves, streamDepth(stream))
 		}
 	}
 	return r, r.open()
+}
+
+func streamDepth(stream jetstream.Stream) counter {
+	return func() (int, error) {
+		info, err := stream.Info(bg)
+		if err != nil {
+			return 0, err
+		}
+		return int(info.State.Msgs), nil
+	}
 }
 
 // federatedExchange defines a broker whose amq.fanout has an upstream. Publications wait there on a quorum queue.
