@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -274,10 +275,12 @@ func (g *getting) takeParts(f *found) outcome {
 
 // removeVolatile commits the get of a nonpersistent message, which never waits for the disk.
 func (g *getting) removeVolatile(f *found) error {
-	var tx store.Tx
+	tx := removals.Get().(*store.Tx)
 	tx.Remove(g.q.qid, f.e.Seq, false)
-	err := g.c.m.opt.Store.Submit(&tx).Wait(context.Background())
+	err := g.c.m.opt.Store.Submit(tx).Wait(context.Background())
 	if g.c.m.noteStore(nil, err); err == nil {
+		tx.Reuse()
+		removals.Put(tx)
 		g.volatile = false
 		if e := g.traceEvent(); e != nil {
 			g.c.m.tracer.emit(e)
@@ -286,3 +289,6 @@ func (g *getting) removeVolatile(f *found) error {
 	}
 	return err
 }
+
+// removals are the empty transactions of removeVolatile.
+var removals = sync.Pool{New: func() any { return new(store.Tx) }}

@@ -13,6 +13,8 @@ const (
 	spillFrom   = 256 << 10 // a unit of work that holds this much spills if memory is tight
 	spillAlways = 32 << 20  // and one that holds this much, always
 
+	spillCheckStep = 64 << 10 // by which it grows between two measurements of memory, which take a microsecond
+
 	// A header read from the store may share its memory with the body. A unit of work copies the header of a
 	// message longer than this, so that it does not keep the body alive.
 	pinnedBody = 2 << 10
@@ -20,13 +22,15 @@ const (
 
 // spillUnit moves the bodies that a unit of work holds to disk if necessary. u may be nil.
 func (m *Manager) spillUnit(u *uow) mqi.RC {
-	if u == nil || u.tx.Unspilled() < spillFrom {
+	if u == nil || u.tx.Unspilled() < max(spillFrom, int(u.spillCheck)) {
 		return 0
 	}
 	to, ok := m.opt.Store.(store.Spiller)
 	if !ok || u.tx.Unspilled() < spillAlways && !membudget.Tight() {
+		u.spillCheck = int32(min(u.tx.Unspilled()+spillCheckStep, spillAlways))
 		return 0
 	}
+	u.spillCheck = 0
 	if err := u.tx.SpillBodies(to); err != nil {
 		m.noteStore(nil, err)
 		return mqi.MQRC_STORAGE_MEDIUM_FULL

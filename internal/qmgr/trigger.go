@@ -261,8 +261,8 @@ func (m *Manager) afterPut(u *uow, q *Queue, n *newMsg) {
 	if fx.trigger || fx.sinceTrig != 0 && m.intervalOver(n.now, fx.sinceTrig) {
 		m.trigger(u, q, !u.quiet)
 	}
-	if fx.events != 0 && !u.quiet {
-		u.cause(func() { m.perform(q, fx.events) })
+	if events := fx.events; events != 0 && !u.quiet { // a closure on n would move it to the heap
+		u.cause(func() { m.perform(q, events) })
 	}
 }
 
@@ -274,8 +274,8 @@ func (m *Manager) intervalOver(now time.Time, last int64) bool {
 
 // afterRefusal does what a put to a full queue causes.
 func (m *Manager) afterRefusal(u *uow, q *Queue, n *newMsg) {
-	if n.fx.events != 0 && !u.quiet {
-		u.cause(func() { m.perform(q, n.fx.events) })
+	if events := n.fx.events; events != 0 && !u.quiet {
+		u.cause(func() { m.perform(q, events) })
 	}
 }
 

@@ -64,6 +64,7 @@ type uow struct {
 
 	summary              *unitSummary // nil unless a connection began the unit
 	notedPuts, notedGets int32        // entries that Conn.noteWork has seen
+	spillCheck           int32        // unspilled bytes at which spillUnit looks at memory again
 	stored               int32        // the first so many puts are in the store already; see storeEarly
 
 	// The flags are together to avoid padding: every put allocates a unit.
