@@ -27,5 +27,6 @@ func (t *trial) newTopics() error {
 		return err
 	}
 	t.markIdle()
-	return t.timed("single-use topics, one subscriber", t.items, func() error { return repeatAndFlush(publisher, t.items, publish) }, nil, got.count)
+	publishAll := func() error { return repeatAndFlush(publisher, t.items, publish) }
+	return t.timed("single-use topics, one subscriber", t.items, publishAll, nil, got.count)
 }

@@ -65,7 +65,7 @@ type Options struct {
 
 	// NoFlowControl stops persistent puts from waiting for getters that have fallen behind.
 	NoFlowControl bool
-	// NoFastPaths turns off direct handoff, repeated puts and batched publications.
+	// NoFastPaths turns off direct handoff, repeated puts, batched publications and the other fast paths of ADR 0004.
 	NoFastPaths bool
 
 	// Changes records changes of definitions, and Trace follows messages. Both may be nil.

@@ -14,7 +14,7 @@ import (
 // Calls of MQPUT1 are repeated, handed off or queued. Whatever follows what, each publication arrives once, as it was put.
 func TestRunsOfPublicationsToNewTopics(t *testing.T) {
 	const all = 3000
-	addr := serve(t, "DEFINE QLOCAL(Q) MAXDEPTH(100000)", "DEFINE TOPIC(T) TOPICSTR('kept/object')", "DEFINE TOPIC(OFF) TOPICSTR('off') PUB(DISABLED)")
+	addr := serve(t, "DEFINE QLOCAL(Q) MAXDEPTH(100000)", "DEFINE TOPIC(OFF) TOPICSTR('off') PUB(DISABLED)")
 	publisher, _ := client(t, addr, "Q", mq.Output, nil)
 	subscriber, _ := client(t, addr, "Q", mq.Output, nil)
 	receive := func(s *mq.Subscription, want map[uint32]*mq.Message, ordered bool) {
@@ -50,7 +50,8 @@ func TestRunsOfPublicationsToNewTopics(t *testing.T) {
 		}
 		m := numbered(i, 4+rnd.IntN(600))
 		m.Format, want[branch][uint32(i)] = format, m
-		err := publisher.Publish(ctx, fmt.Sprint(branch, "/", i), m, mq.PubOptions{Retain: branch == "kept", PutOptions: mq.PutOptions{Async: true}})
+		options := mq.PubOptions{Retain: branch == "kept", PutOptions: mq.PutOptions{Async: true}}
+		err := publisher.Publish(ctx, fmt.Sprint(branch, "/", i), m, options)
 		if err == nil && rnd.IntN(50) == 0 {
 			err = publisher.Put1(ctx, "Q", m, mq.PutOptions{Async: true})
 		}
