@@ -141,6 +141,28 @@ func TestALargeWorkspaceSurvivesARedeploymentAndAKill(t *testing.T) {
 	}
 }
 
+func TestAWorkspaceOfThePreviousReleaseRunsOn(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	w := workspace{services: 2, libraryFiles: 1}
+	s := server{testnet.Start(t, "QM1", testnet.Options{Release: testnet.PreviousRelease}), t}
+	s.run(w.script())
+	s.MQSC("ALTER QLOCAL(S0.REQUEST) GET(DISABLED)")
+	s.order(w, 0)
+	s.WaitFor("DISPLAY AGGRSTATUS(S0)", "OPEN(1)")
+	s.awaitDepth("DONE", 1)
+	s.Kill()
+	s.Upgrade()
+	s.MQSC("ALTER QLOCAL(S0.REQUEST) GET(ENABLED)")
+	s.order(w, 1)
+	s.awaitDepth("DONE", 4)
+	results := map[string]int{}
+	s.browse("DONE", func(m *mq.Message) { results[string(m.Body)]++ })
+	if len(results) != 2 || results["S0_IN 2 v1"] != 2 || results["S1_IN 2 v1"] != 2 {
+		t.Errorf("the results are %v", results)
+	}
+}
+
 // allocatedBy counts bytes, which do not depend on the machine's load. Its callers must not be parallel tests.
 func allocatedBy(work func()) float64 {
 	var before, after runtime.MemStats
