@@ -23,6 +23,10 @@ type Sharing interface {
 	IsAbsent(member string) bool
 	// Peers lists the other members, as last seen.
 	Peers() []string
+	// PutForChannel counts a put to a private transmission queue if it is for another member, and reports whether it is.
+	PutForChannel(qmgrName string) bool
+	// Sent returns the counts for each of the other members.
+	Sent() []backend.Sent
 	// Usable returns why shared objects cannot be used now.
 	Usable() error
 	// Settle waits until the messages that members have delivered from a queue are deleted from it.

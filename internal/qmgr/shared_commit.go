@@ -55,7 +55,7 @@ func splitShared(u *uow) *sharedWork {
 			q.under(func() {
 				rec := q.shared.uncommitted[p.slot]
 				w.unit.Puts = append(w.unit.Puts, backend.Put{Ref: backend.Ref{Queue: q.obj.Name, ID: q.shared.ids[p.slot]},
-					Head: rec.head, Body: rec.body, MaxDepth: q.cfg.Load().maxDepth})
+					Head: rec.head, Body: rec.body, MaxDepth: q.cfg.Load().maxDepth, CorrelID: rec.correlID})
 			})
 		}
 	}
@@ -91,6 +91,7 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 		m.giveBack(&uow{gets: w.gets})
 		return
 	}
+	w.tracePaths()
 	m.tracer.outcome(trace.Commit, w.gets, w.targets)
 	for _, g := range w.gets {
 		g.q.under(func() { g.q.remove(g.slot) })

@@ -19,8 +19,9 @@ const minSpilled = 256
 
 // uncommittedPut is a message that the group does not have yet.
 type uncommittedPut struct {
-	head []byte
-	body backend.Body
+	head     []byte
+	body     backend.Body
+	correlID mqi.ID
 }
 
 // orderAfterGroup brings a shared queue up to date before a put that its unit of work may get back. Otherwise that get
@@ -54,7 +55,7 @@ func (q *Queue) sharedRefusal(rec store.Rec) mqi.RC {
 }
 
 // enqueueShared holds a message until its unit commits. It counts in this member's depth meanwhile.
-func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, rec store.Rec) mqi.RC {
+func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, correlID mqi.ID, rec store.Rec) mqi.RC {
 	if rc := q.sharedRefusal(rec); rc != 0 {
 		return rc
 	}
@@ -75,7 +76,7 @@ func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, rec store.Rec) mqi.
 	id := m.opt.Sharing.MessageID(q.obj.Name, rec.Head, rec.Body)
 	q.under(func() {
 		q.shared.name(slot, id)
-		q.shared.uncommitted[slot] = uncommittedPut{rec.Head, body}
+		q.shared.uncommitted[slot] = uncommittedPut{rec.Head, body, correlID}
 		q.shared.held += int64(len(rec.Body))
 	})
 	u.puts = append(u.puts, putRef{q: q, slot: slot})

@@ -3542,6 +3542,8 @@ var attrs46 = []Attr{
 	{Name: "STATUS", Type: TEnum, Scope: "s4", Enum: enum237, Display: Yes, PCF: "MQIACF_Q_MGR_STATUS", ID: mqi.MQIACF_Q_MGR_STATUS, ZOS: true},
 	{Name: "CMDLEVEL", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, PCF: "MQIA_COMMAND_LEVEL", ID: mqi.MQIA_COMMAND_LEVEL, ZOS: true},
 	{Name: "ROLE", Type: TEnum, Scope: "s4", Doc: "the member's part in the embedded etcd; a REPLICA has a copy but no vote", Enum: enum238, Display: Yes, ZOS: true},
+	{Name: "ETCDMSGS", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, ZOS: true},
+	{Name: "CHLMSGS", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, ZOS: true},
 	{Name: "OBSMSGS", Type: TEnum, Scope: "s4", Default: "NO", Enum: enum239, Display: Selector, PCF: "MQIACF_OBSOLETE_MSGS", ID: mqi.MQIACF_OBSOLETE_MSGS, ZOS: true},
 }
 
@@ -4010,7 +4012,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "FLSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AVGUSEC", "BACKOUTS", "COMPAT", "EXCEPTIONS", "EXCS", "FNODE", "FROM", "FTERM", "INFLIGHT", "INPUTS", "LASTERR", "LASTMSGD", "LASTMSGT", "MSGS", "MSGSIN", "MSGSOUT", "NTYPE", "POOLUSE", "BUSYTIME", "ROLE", "STATE", "STATUS", "THREAD", "THREADMAX", "THREADS", "TO", "TTERM", "TYPE", "WAITTHRD", "WARN"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FNODE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FLOW"}, Display: []string{"AGGRNAME", "ALLMSGS", "ALTDATE", "ALTTIME", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "ADDHDR", "CLNTWAIT", "DELHDR", "MAXMSGL", "SETHDR", "TOPICOBJ", "URLPATH", "WAITINT"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FWIRE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FROM", "TO"}, Display: []string{"ALTDATE", "ALTTIME", "DEFORDER", "FROM", "FTERM", "SEQ", "TO", "TTERM"}, Success: "AMQ8983I"},
-	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL", "ROLE"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
+	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL", "ROLE", "ETCDMSGS", "CHLMSGS"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
 	{Verb: "DISPLAY", Object: "LISTENER", NeedName: NameGeneric, Priority: 1, Optional: []string{"TRPTYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BACKLOG", "CONTROL", "DESCR", "IPADDR", "PORT"}, Success: "AMQ8630I", PCF: "MQCMD_INQUIRE_LISTENER", PCFNum: mqi.MQCMD_INQUIRE_LISTENER},
 	{Verb: "DISPLAY", Object: "LOG", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, Display: []string{"COMMANDS"}, PCF: "MQCMD_INQUIRE_LOG", PCFNum: mqi.MQCMD_INQUIRE_LOG},
 	{Verb: "DISPLAY", Object: "LSSTATUS", NeedName: NameGeneric, Priority: 1, Display: []string{"BACKLOG", "CONTROL", "DESCR", "IPADDR", "PID", "PORT", "STARTDA", "STARTTI", "STATUS", "TRPTYPE"}, Success: "AMQ8631I", PCF: "MQCMD_INQUIRE_LISTENER_STATUS", PCFNum: mqi.MQCMD_INQUIRE_LISTENER_STATUS},

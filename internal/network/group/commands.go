@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -112,8 +113,10 @@ func (s *Service) displayGroup(r *executor.Request) *attr.Reply {
 		} else if s.has(sharing.Active, name) {
 			status = "ACTIVE"
 		}
+		sent := s.traffic.SentTo(name)
 		rows = append(rows, map[string]string{"QSGNAME": s.config.Group, "QMNAME": name, "STATUS": status,
-			"CMDLEVEL": s.manager.QmgrDef().Get("CMDLEVEL"), "ROLE": s.role(name)})
+			"CMDLEVEL": s.manager.QmgrDef().Get("CMDLEVEL"), "ROLE": s.role(name),
+			"ETCDMSGS": strconv.FormatUint(sent.Etcd, 10), "CHLMSGS": strconv.FormatUint(sent.Channel, 10)})
 	}
 	reply := command.OrElse(command.ShowRows(c, "GROUP", command.Select(c, []string{"QSGNAME", "QMNAME"}, nil), rows),
 		command.NotFoundOf(objdef.ClassQmgr, s.config.Group))

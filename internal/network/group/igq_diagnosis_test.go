@@ -10,6 +10,25 @@ import (
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
+func TestToolsShowThePathOfEachMessage(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	p := &paths{TB: t, a: a, b: b}
+	p.reset()
+	next := a.Trace("queue=RQ1")
+	p.put(small, large, small)
+	for _, want := range []string{"etcd", "channel", "etcd"} {
+		equal(t, next().Path, want)
+	}
+	a.WaitFor("DISPLAY GROUP", "ETCDMSGS(2)", "CHLMSGS(1)")
+	for path, want := range map[string]string{"/metrics": `member="QMG2",path="etcd",qmgr="QMG1",qsg="QSG1"} 2`,
+		"/qmgrd/top": `"etcd":2,"channel":1`} {
+		if !strings.Contains(string(a.Request("GET", path)), want) {
+			t.Errorf("%s lacks %s", path, want)
+		}
+	}
+}
+
 func TestToolsNameTheMemberThatMessagesWaitFor(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
 // Samples is the obs.Source of the group.
@@ -33,6 +34,19 @@ func (s *Service) Samples(emit func(obs.Sample)) {
 	counter("igq_delivered_total", "Messages that the intra-group queuing agent delivered.", s.agent.Delivered.Load())
 	counter("igq_undelivered_total", "Messages that the agent dead-lettered or discarded.", s.agent.Undelivered.Load())
 	gauge("igq_retries", "Consecutive failed attempts of the agent.", s.agent.Retries.Load())
+	s.sentSamples(emit)
+}
+
+func (s *Service) sentSamples(emit func(obs.Sample)) {
+	for _, sent := range s.Sent() {
+		count := func(path string, n uint64) {
+			emit(obs.Sample{Name: "qmgrd_qsg_sent_total", Help: "Messages that this member sent to another, by path.", Counter: true,
+				Value: float64(n), Labels: []string{"qmgr", "qsg", "member", "path"},
+				Values: []string{s.config.Member, s.config.Group, sent.Member, path}})
+		}
+		count(backend.PathEtcd, sent.Etcd)
+		count(backend.PathChannel, sent.Channel)
+	}
 }
 
 func (s *Service) nodeGauges(gauge func(name, help string, value int64)) {

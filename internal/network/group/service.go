@@ -49,6 +49,7 @@ type Service struct {
 	openStore func(node.Config, *zerolog.Logger) node.Store
 	store     node.Store
 	agent     *igq.Agent
+	traffic   igq.Traffic
 	transmit  atomic.Pointer[transmitQueue]
 
 	awaitLimit time.Duration
@@ -83,7 +84,7 @@ func NewOn(dir string, o *qmgr.Options, openStore func(node.Config, *zerolog.Log
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Clock: o.Clock, Log: o.Log, Changed: s.tableChanged,
 		DeliveryQueue: xmitq.IGQQueue, IsFor: isFor, Deleted: func(refs []backend.Ref) { s.manager.DropReceipts(refs) }})
-	s.agent = igq.NewAgent(s, o)
+	s.agent, s.traffic.Peers = igq.NewAgent(s, o), s.Peers
 	o.Sharing, o.Routers = s, append(o.Routers, igq.Router{Group: s})
 	o.Components = slices.Concat([]qmgr.Component{s}, o.Components, []qmgr.Component{s.agent})
 	o.Hooks = append(o.Hooks, s.hooks()...)

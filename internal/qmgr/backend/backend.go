@@ -88,6 +88,7 @@ type Put struct {
 	Head     []byte
 	Body     Body
 	MaxDepth int
+	CorrelID mqi.ID // as in Head
 }
 
 // Get is a message that a unit removes.
@@ -106,6 +107,22 @@ type Unit struct {
 	// recovery whether to commit the unit's prepared local work.
 	Decision string
 }
+
+// The paths of a message to another member.
+const (
+	PathEtcd    = "etcd"
+	PathChannel = "channel"
+)
+
+// Sent counts the messages for another member since the start, by path. Channel includes puts that were backed out.
+type Sent struct {
+	Member  string `json:"member"`
+	Etcd    uint64 `json:"etcd"`
+	Channel uint64 `json:"channel"`
+}
+
+// Total is the sum of all paths.
+func (s Sent) Total() uint64 { return s.Etcd + s.Channel }
 
 // Error is a refusal with the reason code that applications see.
 type Error struct {

@@ -58,6 +58,7 @@ type Event struct {
 	// Destination and DestinationQMgr come from a transmission or dead-letter header.
 	Destination     string `json:"destination,omitempty"`
 	DestinationQMgr string `json:"destinationQmgr,omitempty"`
+	Path            string `json:"path,omitempty"` // to another member of the queue-sharing group
 	Reason          string `json:"reason,omitempty"`
 	Why             string `json:"why,omitempty"`     // the reason in words
 	Created         int    `json:"created,omitempty"` // topics that a call added to the tree
@@ -168,6 +169,7 @@ func (e *Event) Text() string {
 		add("matched", strconv.Itoa(*e.Matched))
 	}
 	add("destination", strings.TrimSuffix(e.Destination+"@"+e.DestinationQMgr, "@"))
+	add("path", e.Path)
 	add("reason", e.Reason)
 	number("count", e.Count)
 	number("created", e.Created)

@@ -44,6 +44,9 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	t.Channels = s.channelStatuses()
+	if group := s.opt.Manager.Group(); group != nil {
+		t.Members = group.Sent()
+	}
 	t.Findings = append(s.diagnose(r, status, t.Channels), replicationFindings(status.NativeHA)...)
 	exchange.WriteJSON(w, http.StatusOK, &t)
 	return nil

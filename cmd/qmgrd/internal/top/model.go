@@ -87,6 +87,7 @@ type Report struct {
 	Queues        []topQueueReport    `json:"queues"`
 	ByTopic       []topTopicReport    `json:"byTopic"`
 	Channels      []channelReport     `json:"channels,omitempty"`
+	Members       []memberReport      `json:"members,omitempty"`
 	Findings      []diagnosis.Finding `json:"findings,omitempty"`
 
 	rated bool // there were two pictures
@@ -170,7 +171,7 @@ func (v *View) Report() *Report {
 	v.order(r.Queues)
 	v.reportTopics(r, p, dt)
 	r.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f diagnosis.Finding) bool { return !v.shows(f.Name) })
-	r.Channels = v.reportChannels(p, dt)
+	r.Channels, r.Members = v.reportChannels(p, dt), v.reportMembers(p, dt)
 	return r
 }
 

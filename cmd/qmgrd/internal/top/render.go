@@ -46,6 +46,7 @@ func (v *View) render(w, h int) []topLine {
 		if v.part == topBoth {
 			lines = append(lines, findingLines(r.Findings, w, h/4, h/2)...)
 			lines = append(lines, channelTable(r.Channels, w, h/5)...)
+			lines = append(lines, memberTable(r.Members, w, h/8)...)
 		}
 		lines = append(lines, v.tables(r, w, max(h-len(lines)-1, 0))...)
 	}
@@ -69,6 +70,7 @@ func (v *View) Text(w int) []string {
 	lines = append(lines, topLine{})
 	lines = append(lines, findingLines(r.Findings, w, math.MaxInt, math.MaxInt)...)
 	lines = append(lines, channelTable(r.Channels, w, len(r.Channels))...)
+	lines = append(lines, memberTable(r.Members, w, len(r.Members))...)
 	lines = append(lines, queueTable(v.listed(r.Queues), w)...)
 	if len(r.ByTopic) > 0 {
 		lines = append(lines, topLine{})

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+import (
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+)
 
 // Top is the answer of /qmgrd/top, what qmgrd top draws. Counters only grow while the process lives: rates are the
 // differences of two answers by their Time.
@@ -26,6 +29,7 @@ type Top struct {
 	OtherTopics uint64     `json:"otherTopics"`
 
 	Channels []TopChannel        `json:"channels,omitempty"`
+	Members  []TopMember         `json:"members,omitempty"`
 	Findings []diagnosis.Finding `json:"findings,omitempty"`
 }
 
@@ -45,6 +49,9 @@ type TopTopic struct {
 	Topic     string `json:"topic"`
 	Published uint64 `json:"published"`
 }
+
+// TopMember is another member of the queue-sharing group.
+type TopMember = backend.Sent
 
 // TopChannel is a message channel.
 type TopChannel struct {

@@ -1,0 +1,43 @@
+package qmgr
+
+import (
+	"bytes"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// The counts and the trace tell which path a message for another member of the group takes.
+
+// remoteQMgrOffset is the place of RemoteQMgrName in an MQXQH.
+const remoteQMgrOffset = 8 + mqi.MQ_Q_NAME_LENGTH
+
+// noteChannelPath is called for each put to a private queue.
+func (p *putRef) noteChannelPath(md *mqi.MD, body []byte) {
+	group := p.q.m.opt.Sharing
+	if group == nil || md.Format != mqi.MQFMT_XMIT_Q_HEADER || len(body) < mqi.MQXQH_CURRENT_LENGTH {
+		return
+	}
+	target := bytes.TrimRight(body[remoteQMgrOffset:][:mqi.MQ_Q_MGR_NAME_LENGTH], " \x00")
+	if p.q.obj.Def().Get("USAGE") == "XMITQ" && group.PutForChannel(string(target)) {
+		p.tracePath(backend.PathChannel)
+	}
+}
+
+// tracePath replaces the put's event, which a trace may be reading, with one that names the path.
+func (p *putRef) tracePath(path string) {
+	if p.traced != nil {
+		p.traced = new(*p.traced)
+		p.traced.Path = path
+	}
+}
+
+// tracePaths names the path of the intra-group messages that the group has committed.
+func (w *sharedWork) tracePaths() {
+	for i, p := range w.unit.Puts {
+		if p.Queue == xmitq.IGQQueue {
+			w.targets[i].tracePath(backend.PathEtcd)
+		}
+	}
+}
