@@ -1,5 +1,5 @@
-.PHONY: demo-qsg crash-qsg crash-sim-groups bench-qsg e2e-qsg
-CRASH_TARGETS += crash-qsg crash-sim-groups
+.PHONY: demo-qsg crash-qsg crash-sim-groups crash-igq crash-igq-mutations bench-qsg e2e-qsg
+CRASH_TARGETS += crash-qsg crash-sim-groups crash-igq crash-igq-mutations
 BENCH_TARGETS += bench-qsg
 E2E_TARGETS += e2e-qsg
 
@@ -11,9 +11,15 @@ crash-qsg: ## check 100 histories of a group under kill, pause, partition, a ful
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestSharedQueues/large ./internal/network/group
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/network/group
 
-crash-sim-groups: ## run SIM_COUNT generated histories of a group in virtual time, from seed SIM_FROM
-	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -vet=off -count 1 -timeout $$((600 + 5 * $(SIM_COUNT)))s -v \
+crash-sim-groups: ## run SIM_COUNT generated histories of a group in virtual time, with and without direct delivery, from seed SIM_FROM
+	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -vet=off -count 1 -timeout $$((600 + 10 * $(SIM_COUNT)))s -v \
 		-run TestGroupHistories ./internal/tests/testnet/sim
+
+crash-igq: ## count 100,000 intra-group messages through 50 kills and pauses and five losses of quorum
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 40m -v -run TestCountedMessages ./internal/network/group
+
+crash-igq-mutations: ## check that a test fails without each safeguard of direct delivery
+	GO=$(GO) testdata/crash/direct-mutations.sh
 
 # Adds 5 ms to every sync.
 SLOW_SYNC = strace -f -qq --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=5000

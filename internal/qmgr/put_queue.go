@@ -168,7 +168,7 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 		return u.dry.enqueue(u, q, &n, store.Rec{Head: encoded, Body: body, Persistent: n.pers}, trace.OfMessage(trace.Put, q.obj.Name, &head.MD, body))
 	}
 	if q.shared != nil {
-		rc := m.enqueueShared(u, q, &n, head.MD.CorrelID, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
+		rc := m.enqueueShared(u, q, &n, head, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
 		if rc == 0 {
 			u.traceLastPut(head, body)
 		}

@@ -20,7 +20,10 @@ const sharedXIDFormat = 0x51534701
 
 const sharedRetryInterval = time.Second
 
-var errSharedPrepare = errors.New("work on shared queues cannot be prepared")
+var (
+	errSharedPrepare = errors.New("work on shared queues cannot be prepared")
+	errNotPrivate    = errors.New("the unit of work involves a shared queue")
+)
 
 func (p putRef) shared() bool { return p.q.shared != nil }
 func (g getRef) shared() bool { return g.q.shared != nil }
@@ -44,6 +47,7 @@ type sharedWork struct {
 	unit    backend.Unit
 	targets []putRef // of unit.Puts
 	gets    []getRef
+	direct  bool // the puts were delivered without being stored
 }
 
 // splitShared takes the shared work out of a unit.
@@ -55,7 +59,7 @@ func splitShared(u *uow) *sharedWork {
 			q.under(func() {
 				rec := q.shared.uncommitted[p.slot]
 				w.unit.Puts = append(w.unit.Puts, backend.Put{Ref: backend.Ref{Queue: q.obj.Name, ID: q.shared.ids[p.slot]},
-					Head: rec.head, Body: rec.body, MaxDepth: q.cfg.Load().maxDepth, CorrelID: rec.correlID})
+					Head: rec.head, Body: rec.body, MaxDepth: q.cfg.Load().maxDepth, Summary: rec.summary})
 			})
 		}
 	}
@@ -84,7 +88,13 @@ func (m *Manager) releaseShared(u *uow, backout bool) {
 func (m *Manager) finishShared(w *sharedWork, outcome error) {
 	for i, p := range w.targets {
 		q := p.q
-		q.under(func() { q.shared.dropUncommitted(w.unit.Puts[i].ID) })
+		q.under(func() {
+			if w.direct {
+				q.shared.passedDirectly(w.unit.Puts[i].ID)
+			} else {
+				q.shared.dropUncommitted(w.unit.Puts[i].ID)
+			}
+		})
 	}
 	if outcome != nil {
 		m.tracer.outcome(trace.Backout, nil, w.targets)
@@ -104,6 +114,9 @@ func (m *Manager) commitShared(u *uow) error {
 	w := splitShared(u)
 	if tried, err := m.commitWithReceipts(u, w); tried {
 		return err
+	}
+	if len(w.gets)+len(u.gets)+len(u.puts) == 0 && u.empty() {
+		w.unit.Direct = func() { w.direct = true }
 	}
 	b, err := m.prepareLocal(u, w)
 	if err == nil {
@@ -133,6 +146,9 @@ func (m *Manager) commitShared(u *uow) error {
 
 // prepareLocal prepares the unit's local work, if any of it is persistent.
 func (m *Manager) prepareLocal(u *uow, w *sharedWork) (*branch, error) {
+	if u.private {
+		return nil, errNotPrivate
+	}
 	if !u.tx.Persistent() && len(u.retained) == 0 {
 		return nil, nil
 	}

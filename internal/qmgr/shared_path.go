@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -35,9 +36,25 @@ func (p *putRef) tracePath(path string) {
 
 // tracePaths names the path of the intra-group messages that the group has committed.
 func (w *sharedWork) tracePaths() {
+	path := backend.PathEtcd
+	if w.direct {
+		path = backend.PathDirect
+	}
 	for i, p := range w.unit.Puts {
 		if p.Queue == xmitq.IGQQueue {
-			w.targets[i].tracePath(backend.PathEtcd)
+			w.targets[i].tracePath(path)
 		}
+	}
+}
+
+// passedDirectly drops an uncommitted put that its target has taken, and counts it as a put and a get.
+func (s *sharedIndex) passedDirectly(id string) {
+	put := s.uncommitted[s.slots[id]]
+	head, size := msghead.Head{PutNanos: put.putNanos}, put.body.Len()
+	if put.summary.Persistent {
+		head.MD.Persistence = mqi.MQPER_PERSISTENT
+	}
+	if s.dropUncommitted(id) {
+		s.q.passed(s.q.m.opt.Clock.Now(), &head, size)
 	}
 }

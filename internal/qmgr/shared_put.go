@@ -21,7 +21,8 @@ const minSpilled = 256
 type uncommittedPut struct {
 	head     []byte
 	body     backend.Body
-	correlID mqi.ID
+	summary  backend.Summary
+	putNanos int64
 }
 
 // orderAfterGroup brings a shared queue up to date before a put that its unit of work may get back. Otherwise that get
@@ -55,7 +56,7 @@ func (q *Queue) sharedRefusal(rec store.Rec) mqi.RC {
 }
 
 // enqueueShared holds a message until its unit commits. It counts in this member's depth meanwhile.
-func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, correlID mqi.ID, rec store.Rec) mqi.RC {
+func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, head *msghead.Head, rec store.Rec) mqi.RC {
 	if rc := q.sharedRefusal(rec); rc != 0 {
 		return rc
 	}
@@ -73,10 +74,11 @@ func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, correlID mqi.ID, re
 		m.afterRefusal(u, q, n)
 		return rc
 	}
+	summary := backend.Summary{CorrelID: head.MD.CorrelID, Persistent: n.pers, ReportsExpiry: n.expire != 0 && n.report}
 	id := m.opt.Sharing.MessageID(q.obj.Name, rec.Head, rec.Body)
 	q.under(func() {
 		q.shared.name(slot, id)
-		q.shared.uncommitted[slot] = uncommittedPut{rec.Head, body, correlID}
+		q.shared.uncommitted[slot] = uncommittedPut{rec.Head, body, summary, head.PutNanos}
 		q.shared.held += int64(len(rec.Body))
 	})
 	u.puts = append(u.puts, putRef{q: q, slot: slot})

@@ -20,6 +20,14 @@ func (c *Conn) DeliverFirst() {
 	}
 }
 
+// KeepPrivate makes the commit of the connection's unit of work back it out if it has work on a shared queue.
+func (c *Conn) KeepPrivate() {
+	if c.begin("keep private", "") == nil {
+		defer c.verb.Unlock()
+		c.begun().private = true
+	}
+}
+
 // commitWithReceipts commits the local part of a unit together with a receipt for each shared get, if that is safe.
 func (m *Manager) commitWithReceipts(u *uow, w *sharedWork) (tried bool, err error) {
 	if !u.deliverFirst || len(w.unit.Puts) > 0 || m.DiskFull() || slices.ContainsFunc(w.gets, getRef.mayExpire) {

@@ -71,6 +71,7 @@ type uow struct {
 	cancelled    bool // it has got a message that it put
 	many         bool // heads share memory
 	deliverFirst bool // see Conn.DeliverFirst
+	private      bool // see Conn.KeepPrivate
 	dropsPuts    bool // see applyResets
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 	storesLate   bool // storeEarly has given up

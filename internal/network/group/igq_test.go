@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -30,6 +31,7 @@ type paths struct {
 	testing.TB
 	a, b   *member
 	sender *app
+	direct bool
 }
 
 func (p *paths) reset() {
@@ -65,7 +67,14 @@ func (p *paths) alterShared(attributes string) {
 	p.reopen()
 }
 
-func (p *paths) runAgent()   { p.alterShared("GET(ENABLED)") }
+// runAgent also waits for the link, unless messages are waiting that may hold it up.
+func (p *paths) runAgent() {
+	idle := p.a.Depth(sharedXmitQ) == 0
+	if p.alterShared("GET(ENABLED)"); p.direct && idle {
+		p.a.awaitLink(p, p.b)
+	}
+}
+
 func (p *paths) runChannel() { p.a.MQSC("START CHANNEL(QMG1.QMG2)") }
 
 func (p *paths) put(sizes ...int) {
@@ -119,10 +128,18 @@ func (p *paths) deadLettered(reason mqi.RC, queue string) {
 
 func runPaths(t *testing.T, c node.Config, cases map[string]func(*paths)) {
 	t.Parallel()
+	for _, mode := range []direct.Mode{direct.Off, direct.All} {
+		t.Run(string(mode), func(t *testing.T) { runPathsIn(t, c, mode, cases) })
+	}
+}
+
+func runPathsIn(t *testing.T, c node.Config, mode direct.Mode, cases map[string]func(*paths)) {
+	t.Parallel()
 	a, b := startPair(t, c)
+	setDirect(t, mode, a, b)
 	for name, test := range cases {
 		if !t.Run(name, func(t *testing.T) {
-			p := &paths{TB: t, a: a, b: b}
+			p := &paths{TB: t, a: a, b: b, direct: mode != direct.Off}
 			p.reset()
 			test(p)
 			p.clear()

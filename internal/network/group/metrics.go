@@ -33,6 +33,7 @@ func (s *Service) Samples(emit func(obs.Sample)) {
 	counter("qsg_recovered_gets_total", "Uncommitted gets of failed members that this member tried to back out.", stats.Recovered)
 	counter("igq_delivered_total", "Messages that the intra-group queuing agent delivered.", s.agent.Delivered.Load())
 	counter("igq_undelivered_total", "Messages that the agent dead-lettered or discarded.", s.agent.Undelivered.Load())
+	counter("igq_direct_unanswered_total", "Messages whose direct delivery got no answer in time.", s.sender.Unanswered.Load())
 	gauge("igq_retries", "Consecutive failed attempts of the agent.", s.agent.Retries.Load())
 	s.sentSamples(emit)
 }
@@ -44,6 +45,7 @@ func (s *Service) sentSamples(emit func(obs.Sample)) {
 				Value: float64(n), Labels: []string{"qmgr", "qsg", "member", "path"},
 				Values: []string{s.config.Member, s.config.Group, sent.Member, path}})
 		}
+		count(backend.PathDirect, sent.Direct)
 		count(backend.PathEtcd, sent.Etcd)
 		count(backend.PathChannel, sent.Channel)
 	}

@@ -2,18 +2,23 @@ package group_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -190,11 +195,60 @@ func upgradeGroup(t *testing.T, release string) {
 			upgraded.Upgrade()
 			waitJoined(t, members...)
 		})
+		if step == 0 {
+			mode, err := node.Direct(t.Context(), upgraded.config, "")
+			check(t, err)
+			equal(t, mode, direct.Off)
+			_, err = node.Direct(t.Context(), upgraded.config, direct.All)
+			check(t, err)
+		}
+		if step < len(members)-1 { // the mode takes effect with the last upgrade
+			upgraded.WaitFor("DISPLAY GROUP", "DIRECT(OFF)")
+		}
+	}
+	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
+	if release == testnet.PreviousRelease {
+		goBack(t, members, release)
 	}
 	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")
 	members[0].Stop()
 	members[0].checkFinds(t, "")
 	wantTexts(t, members[1].Drain("KEPT"), kept...)
+}
+
+// goBack returns the last member to a release while messages go directly to it.
+func goBack(t *testing.T, members []*member, release string) {
+	from, to := members[1], members[2]
+	route, sender := newLedger(), from.open(t, "NEXT", mq.Output)
+	ctx, stop := context.WithCancel(t.Context())
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer stop()
+	sending.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+			_ = route.send(sender, 1) // the ledger has the outcome
+		}
+	})
+	from.awaitLink(t, to)
+	testnet.Eventually(t, "a stop with nothing in doubt", func() bool {
+		warnings := strings.Count(to.Log(), "may be in doubt")
+		to.Stop()
+		settled := strings.Count(to.Log(), "may be in doubt") == warnings
+		if !settled {
+			to.Start()
+			waitJoined(t, to)
+		}
+		return settled
+	})
+	to.Node = testnet.New(t, to.Name, testnet.Options{DataDir: to.DataDir, Release: release})
+	to.Start()
+	waitJoined(t, to)
+	stop()
+	sending.Wait()
+	from.WaitDepth(sharedXmitQ, 0)
+	arrived := drainAll("INBOX", to)
+	check(t, route.check(arrived))
+	equal(t, slices.IsSorted(arrived), true)
 }
 
 func TestWaitingGetEndsWhenTheMemberIsCutOff(t *testing.T) {

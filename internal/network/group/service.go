@@ -49,6 +49,7 @@ type Service struct {
 	openStore func(node.Config, *zerolog.Logger) node.Store
 	store     node.Store
 	agent     *igq.Agent
+	sender    *igq.Sender
 	traffic   igq.Traffic
 	transmit  atomic.Pointer[transmitQueue]
 
@@ -83,8 +84,10 @@ func NewOn(dir string, o *qmgr.Options, openStore func(node.Config, *zerolog.Log
 		applied: map[qmgr.Key]inStep{}, changed: sharing.NewSignal(), requested: sharing.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Clock: o.Clock, Log: o.Log, Changed: s.tableChanged,
-		DeliveryQueue: xmitq.IGQQueue, IsFor: isFor, Deleted: func(refs []backend.Ref) { s.manager.DropReceipts(refs) }})
-	s.agent, s.traffic.Peers = igq.NewAgent(s, o), s.Peers
+		DeliveryQueue: xmitq.IGQQueue, IsFor: isFor, Discarded: s.discardedCopies,
+		Deleted: func(refs []backend.Ref) { s.manager.DropReceipts(refs) }})
+	s.agent, s.traffic.Peers = igq.NewAgent(s, s.Member, o), s.Peers
+	s.sender = igq.NewSender(s.Member, s, &s.traffic, func() time.Time { return s.manager.Clock().Now() })
 	o.Sharing, o.Routers = s, append(o.Routers, igq.Router{Group: s})
 	o.Components = slices.Concat([]qmgr.Component{s}, o.Components, []qmgr.Component{s.agent})
 	o.Hooks = append(o.Hooks, s.hooks()...)
@@ -133,6 +136,9 @@ func (s *Service) Start(ctx context.Context, m *qmgr.Manager) error {
 		return err
 	}
 	s.Delivered(receipts)
+	if err := igq.LoadFrameReceipts(m, s.Member); err != nil {
+		return err
+	}
 	if err := checkPresent(s.config); err != nil {
 		s.log.Error().Str(obs.FieldAMQ, "AMQ8599E").Msg(err.Error())
 	}
@@ -180,9 +186,14 @@ func (s *Service) Close() {
 }
 
 func (s *Service) disconnect() {
+	s.sender.Stop()
 	// If the group does not answer in time, the receipts stay for the next start.
 	deleted := sharing.NewSignal()
-	s.wg.Go(func() { _ = s.DeleteDelivered(); deleted.Raise() })
+	s.wg.Go(func() {
+		igq.SettleFrames(s.manager, s.Member)
+		_ = s.DeleteDelivered()
+		deleted.Raise()
+	})
 	deleted.Wait(s.ctx, awaitLimit)
 	s.cancel()
 	s.Member.Stop()

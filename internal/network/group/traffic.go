@@ -1,23 +1,32 @@
 package group
 
 import (
-	"errors"
+	"context"
+	"net"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// Commit implements backend.Queues. It counts the unit's intra-group messages.
-func (s *Service) Commit(u backend.Unit) error { return s.counted(u, s.Member.Commit(u)) }
+// Commit implements backend.Queues.
+func (s *Service) Commit(u backend.Unit) error { return s.sender.Commit(u) }
 
-// counted counts a unit's messages once its commit in etcd has succeeded.
-func (s *Service) counted(u backend.Unit, outcome error) error {
-	if pending, late := errors.AsType[*backend.Pending](outcome); late {
-		return &backend.Pending{Wait: func() error { return s.counted(u, pending.Wait()) }}
+// DialLink implements node.Links.
+func (s *Service) DialLink(ctx context.Context, address string) (net.Conn, error) {
+	return s.store.DialLink(ctx, address)
+}
+
+// ServeLinks implements node.Links.
+func (s *Service) ServeLinks(ctx context.Context, serve func(net.Conn)) error {
+	if s.config.External() {
+		return nil
 	}
-	if outcome == nil {
-		s.traffic.Stored(u.Puts)
-	}
-	return outcome
+	return s.store.ServeLinks(ctx, serve)
+}
+
+func (s *Service) discardedCopies(n int) {
+	s.manager.Discarded(discard.Event{Reason: discard.IGQInTransit, Count: n, Object: xmitq.IGQQueue})
 }
 
 // PutForChannel implements qmgr.Sharing.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -155,6 +156,7 @@ func TestHistoryCheckFailsWithoutReceipts(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineTraffic(a, b)
+	setDirect(t, direct.Off, a, b)
 	for _, removed := range []bool{false, true} {
 		route, sender := newLedger(), a.open(t, "NEXT", mq.Output)
 		refuse := func(*txn) (*clientv3.TxnResponse, error) { return nil, errInjected }

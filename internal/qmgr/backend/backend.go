@@ -43,7 +43,7 @@ type Queues interface {
 	Deliver(gets []Get, commit func() error) (tried bool, err error)
 	// Release gives up claims. With backout it raises the backout counts.
 	Release(gets []Get, backout bool)
-	// Commit applies a unit atomically. Any error but *Pending means that it was not applied.
+	// Commit applies a unit atomically. Any error but *Pending and ErrUnknown means that it was not applied.
 	Commit(u Unit) error
 	// Forget discards the decision record of a unit whose local part is complete.
 	Forget(decision string)
@@ -88,7 +88,14 @@ type Put struct {
 	Head     []byte
 	Body     Body
 	MaxDepth int
-	CorrelID mqi.ID // as in Head
+	Summary
+}
+
+// Summary is what the choice of a path needs from a header.
+type Summary struct {
+	CorrelID      mqi.ID
+	Persistent    bool
+	ReportsExpiry bool
 }
 
 // Get is a message that a unit removes.
@@ -106,10 +113,14 @@ type Unit struct {
 	// Decision, if set, names a record that is written with the unit. It tells
 	// recovery whether to commit the unit's prepared local work.
 	Decision string
+	// Direct is set only if the unit of work does nothing but these puts. The group may then commit them on the member that
+	// they are for instead of storing them, and calls Direct if it has.
+	Direct func()
 }
 
 // The paths of a message to another member.
 const (
+	PathDirect  = "direct"
 	PathEtcd    = "etcd"
 	PathChannel = "channel"
 )
@@ -117,12 +128,13 @@ const (
 // Sent counts the messages for another member since the start, by path. Channel includes puts that were backed out.
 type Sent struct {
 	Member  string `json:"member"`
+	Direct  uint64 `json:"direct"`
 	Etcd    uint64 `json:"etcd"`
 	Channel uint64 `json:"channel"`
 }
 
 // Total is the sum of all paths.
-func (s Sent) Total() uint64 { return s.Etcd + s.Channel }
+func (s Sent) Total() uint64 { return s.Direct + s.Etcd + s.Channel }
 
 // Error is a refusal with the reason code that applications see.
 type Error struct {

@@ -38,7 +38,7 @@ func GroupCommand(e *cli.Env) *cobra.Command {
 		RunE:    e.InDataDir(func(dir, qm string) error { return evictMember(e, dir, qm, via) })}
 	evict.Flags().StringVar(&via, "via", "", "use the group and credentials of this local `member`")
 	c := &cobra.Command{Use: "group", Short: "manage and recover a queue-sharing group"}
-	c.AddCommand(control.GroupJoinCommand(e), leave, evict,
+	c.AddCommand(control.GroupJoinCommand(e), leave, evict, groupDirectCommand(e),
 		groupRecoverCommand(e), groupBackupCommand(e), groupRestoreCommand(e), groupRekeyCommand(e))
 	return c
 }

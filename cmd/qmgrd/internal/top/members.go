@@ -31,12 +31,12 @@ func memberTable(list []memberReport, w, limit int) []topLine {
 		return nil
 	}
 	row := func(name string, style topStyle, cols ...any) topLine {
-		tail := fmt.Sprintf("%10v %10v %7v", cols...)
+		tail := fmt.Sprintf("%10v %10v %10v %7v", cols...)
 		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
 	}
-	out := []topLine{row(fmt.Sprintf("SENT TO MEMBER (%d of %d)", limit, len(list)), styleHead, "ETCD", "CHANNEL", "MSG/s")}
+	out := []topLine{row(fmt.Sprintf("SENT TO MEMBER (%d of %d)", limit, len(list)), styleHead, "DIRECT", "ETCD", "CHANNEL", "MSG/s")}
 	for _, m := range list[:limit] {
-		out = append(out, row(m.Member, stylePlain, m.Etcd, m.Channel, short(m.Messages)))
+		out = append(out, row(m.Member, stylePlain, m.Direct, m.Etcd, m.Channel, short(m.Messages)))
 	}
 	return append(out, topLine{})
 }

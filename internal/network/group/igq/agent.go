@@ -3,6 +3,7 @@ package igq
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,9 +35,11 @@ type Agent struct {
 	Retries                atomic.Int64
 
 	group          Group
+	sharing        *sharing.Member
 	user           string
 	configured     func() bool
 	manager        *qmgr.Manager
+	turn           chan struct{} // full while conn, batchLimit and full are in use
 	conn           *qmgr.Conn
 	batchLimit     uint64
 	full           mover.Blockages
@@ -46,8 +49,8 @@ type Agent struct {
 }
 
 // NewAgent returns an agent that runs as the queue manager's user.
-func NewAgent(g Group, o *qmgr.Options) *Agent {
-	return &Agent{group: g, user: o.User, configured: o.Configured, batchLimit: batchMessages,
+func NewAgent(g Group, m *sharing.Member, o *qmgr.Options) *Agent {
+	return &Agent{group: g, sharing: m, turn: make(chan struct{}, 1), user: o.User, configured: o.Configured, batchLimit: batchMessages,
 		arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
 }
 
@@ -62,6 +65,11 @@ func (a *Agent) Start(ctx context.Context, m *qmgr.Manager) error {
 	a.manager = m
 	ctx, a.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	a.wg.Go(func() { a.run(ctx) })
+	a.wg.Go(func() {
+		if err := a.group.ServeLinks(ctx, func(conn net.Conn) { a.serveLink(ctx, conn) }); err != nil {
+			m.Log().Warn().Err(err).Msg("direct delivery to this member is not possible; its intra-group messages go through etcd")
+		}
+	})
 	return nil
 }
 
@@ -78,7 +86,9 @@ func (a *Agent) run(ctx context.Context) {
 		sharing.Sleep(ctx, startInterval)
 	}
 	for logged := ""; ctx.Err() == nil; {
-		err := a.drain(ctx)
+		a.turn <- struct{}{}
+		err := a.drain(ctx, time.Time{})
+		a.endTurn()
 		switch class := mover.ClassOf(err); {
 		case err == nil:
 			logged = ""
@@ -112,7 +122,11 @@ func retryInterval(failures int64) time.Duration {
 	return longInterval
 }
 
+func (a *Agent) endTurn() { <-a.turn }
+
 func (a *Agent) disconnect() {
+	a.turn <- struct{}{}
+	defer a.endTurn()
 	if a.conn != nil {
 		a.conn.Break()
 		a.conn = nil
@@ -120,8 +134,12 @@ func (a *Agent) disconnect() {
 }
 
 // drain delivers what is waiting. The queue is open only meanwhile, so that operators can clear or delete it.
-func (a *Agent) drain(ctx context.Context) (err error) {
-	o := a.manager.Lookup(qmgr.ClassQueue, xmitq.IGQQueue)
+// For a frame, until is set: drain then returns nil only if it has found none of this member's messages left by that time.
+func (a *Agent) drain(ctx context.Context, until time.Time) (err error) {
+	o, forFrame := a.manager.Lookup(qmgr.ClassQueue, xmitq.IGQQueue), !until.IsZero()
+	if o == nil && forFrame {
+		return sharing.ErrFrameRefused
+	}
 	if o == nil {
 		return nil
 	}
@@ -139,6 +157,9 @@ func (a *Agent) drain(ctx context.Context) (err error) {
 		return err
 	}
 	defer a.conn.Close(ctx, source, mqi.MQCO_NONE)
+	if forFrame {
+		return a.catchUp(ctx, source, until)
+	}
 	for _, member := range a.group.Departed() {
 		_ = a.moveAll(ctx, source, member) // without a dead-letter queue they stay, and must not hold up this member's own
 	}
@@ -153,4 +174,18 @@ func (a *Agent) moveAll(ctx context.Context, source qmgr.Handle, member string) 
 		}
 	}
 	return nil
+}
+
+func (a *Agent) catchUp(ctx context.Context, source qmgr.Handle, until time.Time) error {
+	for {
+		b := batch{Agent: a, source: source, member: a.manager.Name()}
+		switch err := b.run(ctx); {
+		case err != nil:
+			return err
+		case b.delivered+b.undelivered > 0 && a.manager.Clock().Now().After(until):
+			return errLate
+		case b.empty:
+			return nil
+		}
+	}
 }

@@ -7,13 +7,18 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// Group is what intra-group queuing needs to know. No method blocks.
+// Group is what intra-group queuing needs to know. Only the methods of node.Links block.
 type Group interface {
+	node.Links
+	// DirectMode returns the mode of direct delivery that is in effect.
+	DirectMode() direct.Mode
 	// IsPeer reports whether a queue manager is another member.
 	IsPeer(name string) bool
 	// Routing returns the state from which a path is chosen.
@@ -64,10 +69,10 @@ type route struct {
 func (r route) Opened() (qmgr.Hop, *qmgr.Def) { return r.opened, nil }
 
 func (r route) Choose(m qmgr.RouteMessage) (qmgr.Hop, mqi.RC) {
-	return choose(r.paths, r.group.Routing(), r.opened, m, r.explain)
+	return choose(r.group, r.paths, r.group.Routing(), r.opened, m, r.explain)
 }
 
-func choose(paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m qmgr.RouteMessage, explain func(string)) (qmgr.Hop, mqi.RC) {
+func choose(g Group, paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m qmgr.RouteMessage, explain func(string)) (qmgr.Hop, mqi.RC) {
 	md := *m.MD
 	if md.MsgFlags == 0 { // the put resets the other version 2 fields, so no MQMDE is stored
 		md.Version = mqi.MQMD_VERSION_1
@@ -75,6 +80,9 @@ func choose(paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m qmgr.Rout
 	path, err := paths.Choose(xmitq.Shape{Len: m.Length, MD: &md, Persistent: m.Persistent}, state)
 	if explain != nil {
 		explain(describe(path, state, err))
+	}
+	if explain != nil && err == nil && path.Kind == xmitq.IGQ {
+		explain(describeDirect(g.DirectMode(), m.Persistent))
 	}
 	if hop.Queue = path.XmitQ; path.Kind == xmitq.IGQ {
 		_, hop.QMgrName = paths.Resolved()
@@ -96,6 +104,16 @@ func describe(path xmitq.Route, state xmitq.Group, err error) string {
 	return "a channel, because the message is too long for " + xmitq.IGQQueue
 }
 
+func describeDirect(mode direct.Mode, persistent bool) string {
+	switch {
+	case mode.Carries(persistent):
+		return "directly, if the target is ready and the unit of work only puts for it; otherwise through etcd"
+	case mode == direct.Off:
+		return "through etcd, because direct delivery is off, or an active member's release does not have it"
+	}
+	return "through etcd, because the group delivers only persistent messages directly"
+}
+
 // clusterRoute chooses the path after the cluster has chosen an instance.
 type clusterRoute struct {
 	qmgr.Route
@@ -114,5 +132,5 @@ func (r clusterRoute) Choose(m qmgr.RouteMessage) (qmgr.Hop, mqi.RC) {
 	if err != nil {
 		return hop, mover.Reason(err)
 	}
-	return choose(paths, state, hop, m, r.explain)
+	return choose(r.group, paths, state, hop, m, r.explain)
 }

@@ -17,8 +17,8 @@ type Traffic struct {
 }
 
 type counters struct {
-	member        string
-	etcd, channel atomic.Uint64
+	member                string
+	direct, etcd, channel atomic.Uint64
 }
 
 // of returns the counters of the member with an agent's key, or nil if there is no such member.
@@ -35,8 +35,8 @@ func (t *Traffic) of(key mqi.ID) *counters {
 	return found.(*counters)
 }
 
-// Stored counts the puts of a unit that etcd has committed.
-func (t *Traffic) Stored(puts []backend.Put) {
+// stored counts the puts of a unit that etcd has committed.
+func (t *Traffic) stored(puts []backend.Put) {
 	for _, p := range puts {
 		if p.Queue != xmitq.IGQQueue {
 			continue
@@ -58,7 +58,7 @@ func (t *Traffic) PutForChannel(member string) {
 func (t *Traffic) SentTo(member string) backend.Sent {
 	sent := backend.Sent{Member: member}
 	if c := t.of(xmitq.AgentKey(member)); c != nil {
-		sent.Etcd, sent.Channel = c.etcd.Load(), c.channel.Load()
+		sent.Direct, sent.Etcd, sent.Channel = c.direct.Load(), c.etcd.Load(), c.channel.Load()
 	}
 	return sent
 }

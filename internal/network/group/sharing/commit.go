@@ -19,7 +19,10 @@ const (
 )
 
 // Commit implements backend.Queues.
-func (m *Member) Commit(u backend.Unit) error {
+func (m *Member) Commit(u backend.Unit) error { return m.commit(u, "", 0) }
+
+// commit stores the messages with a label, which may be empty. Unless fence is 0, it must be the member's.
+func (m *Member) commit(u backend.Unit, label string, fence int64) error {
 	size := 0
 	for _, p := range u.Puts {
 		size += len(p.Head) + p.Body.Len()
@@ -36,16 +39,19 @@ func (m *Member) Commit(u backend.Unit) error {
 	if err != nil {
 		return err
 	}
+	if fence != 0 && r.fence != fence {
+		return backend.ErrFenced
+	}
 	if size > maxBytes {
-		return m.commitStaged(u, r.fence)
+		return m.commitStaged(u, label, r.fence)
 	}
 	for _, p := range u.Puts {
-		if err := m.addPut(r, p); err != nil {
+		if err := m.addPut(r, p, label); err != nil {
 			return err
 		}
 	}
 	if m.addDecision(r, u); !new(batch).fits(r) {
-		return m.commitStaged(u, r.fence)
+		return m.commitStaged(u, label, r.fence)
 	}
 	r.racing = r.guarded > 0 && len(u.Gets) == 1 && len(u.Puts) == 0 && u.Decision == ""
 	return m.decide(r)
@@ -131,7 +137,7 @@ func pieces(body backend.Body) backend.Body {
 	return body
 }
 
-func (m *Member) addPut(r *request, p backend.Put) error {
+func (m *Member) addPut(r *request, p backend.Put, label string) error {
 	for n, piece := range pieces(p.Body) {
 		data, err := piece.Read()
 		if err != nil {
@@ -139,7 +145,7 @@ func (m *Member) addPut(r *request, p backend.Put) error {
 		}
 		r.add(m.keys.message(p.Ref), clientv3.OpPut(m.keys.piece(p.Ref, n), string(data)))
 	}
-	return m.addHead(r, p, "")
+	return m.addHead(r, p, label)
 }
 
 func (m *Member) decisionKey(id string) string { return m.keys.key(decisions, m.opt.Instance+"/"+id) }

@@ -87,13 +87,18 @@ func (m *Member) DeleteDelivered() error {
 	}
 	var refs []backend.Ref
 	var requests []*request
+	var undecided bool
 	m.locked(func() {
+		undecided = m.undecided
 		for ref := range m.delivered {
 			if refs = append(refs, ref); m.find(ref) != nil {
 				requests = append(requests, m.addRemoval(&request{}, m.find(ref)))
 			}
 		}
 	})
+	if undecided { // only the next start knows what has been delivered
+		return backend.ErrUnknown
+	}
 	if err := m.write(requests...); err != nil || len(refs) == 0 {
 		return err
 	}
@@ -110,25 +115,29 @@ func (m *Member) DeleteDelivered() error {
 func (m *Member) runDeletions() {
 	for answered := int64(0); m.wakeDeletions.Wait(m.ctx, deleteDelay); {
 		asked := m.Entry(settling, settleRequest).Revision
-		if m.DeleteDelivered() == nil && asked > answered && m.Post(settling, m.opt.Name, formatFence(asked)) == nil {
+		m.reportDiscards()
+		if m.DeleteDelivered() == nil && asked > answered && m.awaitFrames() && m.Post(settling, m.opt.Name, formatFence(asked)) == nil {
 			answered = asked
 		}
 	}
 }
 
 // SettleDeliveries waits, for a bounded time, until the active members have deleted the messages that they have delivered.
-func (m *Member) SettleDeliveries() {
+func (m *Member) SettleDeliveries() { m.settle(m.isCurrent) }
+
+// settle reports whether the active members that matter have answered. matters is called with the lock held.
+func (m *Member) settle(matters func(member string) bool) bool {
 	if m.Post(settling, settleRequest, m.opt.Name) != nil {
-		return
+		return false
 	}
 	asked := m.Entry(settling, settleRequest).Revision
 	ctx, cancel := context.WithTimeout(m.ctx, settleLimit)
 	defer cancel()
-	m.WaitFor(ctx, func() bool {
+	return m.WaitFor(ctx, func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		for name := range m.tables[Active] {
-			if m.isCurrent(name) && parseFence(m.tables[settling][name].Value) < asked {
+			if matters(name) && parseFence(m.tables[settling][name].Value) < asked {
 				return false
 			}
 		}

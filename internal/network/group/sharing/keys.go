@@ -48,6 +48,8 @@ const (
 	settling  Table = "settle"
 	holds     Table = "hold"
 	receipts  Table = "receipts"
+	links     Table = "link"
+	cuts      Table = "cut"
 
 	claimSuffix   = "/c"
 	electedSuffix = "/t"
@@ -89,7 +91,7 @@ var errRecord = errors.New("a record in the group's store is damaged")
 
 // record is the value of a message key.
 type record struct {
-	unit string // staged unit that put the message, if any
+	unit string // staged unit that put the message, or the label of a copy, or both
 	size int    // of the body
 	head []byte
 	body []byte // empty if the body is stored in pieces, or was dropped to save memory

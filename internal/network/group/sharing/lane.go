@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
@@ -104,6 +105,7 @@ func (m *Member) outcome(r *request) error {
 		case m.withdraw(r):
 			return err
 		case m.since(start) > m.opt.Lease:
+			m.locked(func() { m.abandon(r) })
 			return &backend.Pending{Wait: func() error { <-r.done; return r.err }}
 		}
 	}
@@ -216,6 +218,7 @@ func (l *lane) run(b *batch) {
 	l.took = l.answered.Sub(sent)
 	l.locked(func() {
 		l.stats.Proposals++
+		l.commitTime = direct.CommitTime(l.commitTime, l.took)
 		l.callers = len(b.requests) + len(l.waiting)
 	})
 	if resp.Succeeded {
@@ -249,7 +252,7 @@ func (l *lane) committed(b *batch, revision int64, lost func(op int) bool) {
 	l.version++
 	l.written = revision
 	l.locked(func() {
-		l.contact = l.answered
+		l.contact, l.lastWrite = l.answered, revision
 		l.stats.Transactions++
 		l.stats.Requests += uint64(len(b.requests))
 	})

@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
@@ -36,7 +37,11 @@ type Store interface {
 }
 
 // Identity names a member. Instance tells queue managers of the same name apart.
-type Identity struct{ Group, Name, Instance string }
+type Identity struct {
+	Group, Name, Instance string
+	// LinkAddress is where the member accepts links for direct delivery. It is empty with an external etcd.
+	LinkAddress string
+}
 
 // Options configure a Member.
 type Options struct {
@@ -48,6 +53,8 @@ type Options struct {
 	Changed func(Table)
 	// Deleted is called when delivered messages no longer need their receipts.
 	Deleted func([]backend.Ref)
+	// Discarded is called with a number of nonpersistent copies that an earlier run may or may not have delivered.
+	Discarded func(int)
 	// DeliveryQueue is the queue that Deliver is used for. It is empty if the caller has no receipts and delivers nothing.
 	DeliveryQueue string
 	// IsFor reports whether a message on that queue is addressed to a member.
@@ -71,6 +78,8 @@ type Member struct {
 	mu invariants.Mutex // guards everything below; taken before the locks of an Index
 	view
 	session
+	outbound
+	inbound
 	space      space
 	waiting    []*request
 	ownUnits   map[string]bool // staged units that this process is still writing
@@ -92,6 +101,7 @@ func New(o Options) *Member {
 	}
 	m := &Member{opt: o, keys: keysOf(o.Group), process: rand.Text()[:13], view: newView(), ownUnits: map[string]bool{},
 		wakeLane: NewSignal(), wakeRecovery: NewSignal(), wakeBlocks: NewSignal(), wakeDeletions: NewSignal(), restartWatch: NewSignal()}
+	m.sending, m.frameReceipts, m.copies = map[string]Signal{}, map[string]direct.Receipt{}, map[*message]direct.Label{}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }

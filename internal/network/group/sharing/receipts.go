@@ -16,8 +16,13 @@ import (
 
 // excludeDelivered fails unless a registered reader can get no message that has been delivered. The caller holds q.opening.
 // A member that has answered has also seen the registration, and so stores no further receipts while that lasts.
+// The copy of a frame can arrive later, so each one needs a new answer.
 func (m *Member) excludeDelivered(q *queue) error {
-	if q.name != m.opt.DeliveryQueue || q.settled {
+	if q.name != m.opt.DeliveryQueue {
+		return nil
+	}
+	var copies int
+	if m.locked(func() { copies = q.copies }); q.settled && q.checked == copies {
 		return nil
 	}
 	if members := m.recipients(q); len(members) > 0 {
@@ -38,7 +43,7 @@ func (m *Member) excludeDelivered(q *queue) error {
 			return &backend.Error{Reason: mqi.MQRC_OBJECT_IN_USE, Text: text}
 		}
 	}
-	q.settled = true
+	q.settled, q.checked = true, copies
 	return nil
 }
 
@@ -64,7 +69,7 @@ func (m *Member) recipients(q *queue) (members []string) {
 // disclaimReceipts tells the group if a member that has stopped left no delivered message in it.
 func (m *Member) disclaimReceipts(ctx context.Context, c *clientv3.Client) {
 	var none bool
-	if m.locked(func() { none = len(m.delivered) == 0 && m.delivering == nil }); none {
+	if m.locked(func() { none = len(m.delivered)+len(m.frameReceipts) == 0 && !m.undecided && m.delivering == nil }); none {
 		key := m.keys.key(receipts, m.opt.Name)
 		_, _ = c.Txn(ctx).If(hasValue(key, m.process)).Then(clientv3.OpDelete(key)).Commit() // otherwise the stop counts as a failure
 	}

@@ -7,6 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
@@ -36,8 +37,11 @@ func Enroll(ctx context.Context, c clientv3.KV, id Identity) error {
 		case resp.Responses[3].GetResponseRange().Count >= MaxMembers:
 			return fmt.Errorf("group %s has reached its limit of %d members", id.Group, MaxMembers)
 		}
-		_, err = c.Txn(ctx).If(unchanged(format, version.Revision), unchanged(roster, 0), unchanged(evicted, 0)).
-			Then(clientv3.OpPut(format, formatVersion), clientv3.OpPut(roster, id.Instance)).Commit()
+		ops := []clientv3.Op{clientv3.OpPut(format, formatVersion), clientv3.OpPut(roster, id.Instance)}
+		if setting := k.key(meta, directSetting); version.Revision == 0 && id.LinkAddress != "" { // a new group with the embedded etcd
+			ops = append(ops, when(clientv3.OpPut(setting, string(direct.Persistent)), unchanged(setting, 0)))
+		}
+		_, err = c.Txn(ctx).If(unchanged(format, version.Revision), unchanged(roster, 0), unchanged(evicted, 0)).Then(ops...).Commit()
 		if err != nil {
 			return err
 		}

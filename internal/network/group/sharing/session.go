@@ -114,6 +114,9 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 	if m.opt.DeliveryQueue != "" {
 		ops = append(ops, clientv3.OpPut(m.keys.key(receipts, m.opt.Name), m.process))
 	}
+	if m.opt.DeliveryQueue != "" && m.opt.LinkAddress != "" {
+		ops = append(ops, clientv3.OpPut(m.keys.key(links, m.opt.Name), m.opt.LinkAddress, clientv3.WithLease(lease.ID)))
+	}
 	resp, err := c.Txn(ctx).If(unchanged(active, oldFence), hasValue(m.keys.key(Roster, m.opt.Name), m.opt.Instance)).Then(ops...).Commit()
 	if err != nil {
 		return 0, err

@@ -2,6 +2,7 @@ package sharing
 
 import (
 	"errors"
+	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -11,8 +12,8 @@ import (
 // commitStaged commits a unit that is too large for one transaction. It creates a staging key,
 // writes messages and claims that name it, and commits by deleting the key. Recovery undoes a
 // unit whose staging key has lost its writer.
-func (m *Member) commitStaged(u backend.Unit, fence int64) error {
-	unit := m.NewID()
+func (m *Member) commitStaged(u backend.Unit, label string, fence int64) error {
+	unit := strings.TrimSpace(label + " " + m.NewID())
 	m.locked(func() { m.ownUnits[unit] = true })
 	finish := func(err error) error {
 		if err == nil {

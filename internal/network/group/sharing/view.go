@@ -47,11 +47,13 @@ type queue struct {
 	index     backend.Index
 	block     *block
 	blockSize int // of the next block
+	copies    int // how many copies of frames have entered the view
 
 	opening   invariants.Turn // orders changes of the member's input registration; taken before Member.mu
 	inputs    int
 	exclusive bool
 	settled   bool // no message has had a receipt since the member registered
+	checked   int  // the value of copies for which settled holds
 }
 
 type message struct {
@@ -170,6 +172,7 @@ func (m *Member) applyMessage(name string, kv *mvccpb.KeyValue) error {
 		m.addMessage(m.queue(ref.Queue), strings.Clone(ref.ID), kv)
 	case msg != nil && kv == nil && suffix == "":
 		m.dropMessage(msg)
+		delete(m.copies, msg)
 	case msg == nil || kv == nil:
 	case suffix == claimSuffix:
 		return m.applyClaim(msg, kv)
@@ -190,6 +193,7 @@ func (m *Member) addMessage(q *queue, id string, kv *mvccpb.KeyValue) {
 		m.space.recent[0] += footprint(len(r.head) + r.size)
 	}
 	m.setRecord(msg, r)
+	m.noteCopy(q, msg)
 	q.messages[id], m.touched[msg] = msg, true
 }
 

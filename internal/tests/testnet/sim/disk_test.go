@@ -18,6 +18,7 @@ type disk struct {
 	clock.Clock
 	syncTime      time.Duration
 	extraSyncTime atomic.Int64
+	syncs         atomic.Int64
 
 	mu      sync.Mutex
 	changed time.Time
@@ -69,6 +70,7 @@ type slowFile struct {
 
 func (f slowFile) Sync() error {
 	f.disk.noteChange()
+	f.disk.syncs.Add(1)
 	time.Sleep(f.disk.syncTime + time.Duration(f.disk.extraSyncTime.Load()))
 	return f.File.Sync()
 }

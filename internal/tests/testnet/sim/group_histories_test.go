@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 )
 
 const (
@@ -18,9 +19,11 @@ const (
 	outcomeUnknown     = "a put gave 2549"
 	takenFromXmitQueue = "an application got a message from the shared transmission queue"
 	memberEvicted      = "a member was evicted"
+	deliveredDirectly  = "a message was delivered directly"
+	frameUnanswered    = "a frame got no answer"
 )
 
-var rareGroupStates = []string{outcomeUnknown, takenFromXmitQueue, memberEvicted}
+var rareGroupStates = []string{outcomeUnknown, takenFromXmitQueue, memberEvicted, deliveredDirectly, frameUnanswered}
 
 func TestGroupHistories(t *testing.T) {
 	testtier.Long(t)
@@ -29,22 +32,28 @@ func TestGroupHistories(t *testing.T) {
 	seeds := map[string][]uint64{}
 	t.Cleanup(func() { reportCoverage(t, seeds, count, rareGroupStates) })
 	for seed := from; seed < from+count; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			r := newRand(seed)
-			s := shape{latency: pick[time.Duration](r, 100, 2000, 10000) * time.Microsecond,
-				syncTime: pick[time.Duration](r, 200, 3000, 20000) * time.Microsecond}
-			w := simulateGroup(t, s, func(g *groupWorld) { g.runHistory(r) })
-			mu.Lock()
-			defer mu.Unlock()
-			for state := range w.reached {
-				seeds[state] = append(seeds[state], seed)
-			}
-			if len(w.violations) > 0 {
-				t.Errorf("make crash-sim-groups SIM_FROM=%d SIM_COUNT=1: %s", seed, w.report(w.violations))
-			}
-		})
+		for _, mode := range []direct.Mode{direct.Off, []direct.Mode{direct.Persistent, direct.All}[seed%2]} {
+			t.Run(fmt.Sprint(seed, "/", mode), func(t *testing.T) {
+				t.Parallel()
+				w := runGroupSeed(t, seed, mode)
+				mu.Lock()
+				defer mu.Unlock()
+				for state := range w.reached {
+					seeds[state] = append(seeds[state], seed)
+				}
+				if len(w.violations) > 0 {
+					t.Errorf("make crash-sim-groups SIM_FROM=%d SIM_COUNT=1: %s", seed, w.report(w.violations))
+				}
+			})
+		}
 	}
+}
+
+func runGroupSeed(t *testing.T, seed uint64, mode direct.Mode) *world {
+	r := newRand(seed)
+	s := shape{latency: pick[time.Duration](r, 100, 2000, 10000) * time.Microsecond,
+		syncTime: pick[time.Duration](r, 200, 3000, 20000) * time.Microsecond}
+	return simulateGroup(t, s, mode, func(g *groupWorld) { g.runHistory(r) })
 }
 
 // runHistory uses few operations, and aims them at the ends of a busy route, so that they meet often.
@@ -85,9 +94,10 @@ func (g *groupWorld) startProducer(r *rand.Rand, from, to *member) {
 	case choice < 10 && queue == keptQueue:
 		units, size = 2, largeSize
 	}
+	localWork := r.IntN(6) == 0
 	g.spawn(func() {
 		for i := 0; i < units && !from.evicted.Load() && !to.evicted.Load(); i++ {
-			from.put(to, queue, count, size)
+			from.putUnit(to, queue, count, size, localWork && i%4 == 0)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -73,6 +74,7 @@ func (m *groupMessage) breach() breach {
 	case n > 1:
 		return doubled
 	case n == 1, !committed, m.clearable:
+	case m.queue == liveQueue && m.toFailed && m.from.g.mode == direct.All:
 	case m.queue != liveQueue || m.to.failed.Load() < m.began:
 		return lost
 	}

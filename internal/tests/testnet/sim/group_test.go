@@ -3,7 +3,9 @@ package sim
 import (
 	"context"
 	"fmt"
+	"net"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	qsg "github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	qsgnode "github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -25,6 +28,7 @@ import (
 
 const (
 	groupName = "QSG"
+	groupPort = ":2380"
 	groupKeys = "qsg/" + groupName + "/v/"
 )
 
@@ -33,6 +37,7 @@ const (
 type groupWorld struct {
 	*world
 	etcd    *memetcd.Server
+	mode    direct.Mode
 	members []*member
 	ticks   atomic.Int64 // orders the calls of applications
 
@@ -43,18 +48,21 @@ type groupWorld struct {
 
 type member struct {
 	*node
-	g       *groupWorld
-	conn    atomic.Pointer[memetcd.Conn]
-	service atomic.Pointer[qsg.Service]
-	claimed atomic.Bool // by an operation that stops it
-	evicted atomic.Bool
-	failed  atomic.Int64 // the tick of its last start after a crash
+	g         *groupWorld
+	conn      atomic.Pointer[memetcd.Conn]
+	service   atomic.Pointer[qsg.Service]
+	claimed   atomic.Bool // by an operation that stops it
+	evicted   atomic.Bool
+	failed    atomic.Int64 // the tick of its last start after a crash
+	crashedAt atomic.Int64 // the revision of its last crash
 }
 
 // simulateGroup builds a group, lets the story use it, and runs the oracle.
-func simulateGroup(t *testing.T, s shape, story func(*groupWorld)) *world {
+func simulateGroup(t *testing.T, s shape, mode direct.Mode, story func(*groupWorld)) *world {
 	return inVirtualTime(t, s, time.Hour, func(w *world) {
 		g := &groupWorld{world: w, etcd: memetcd.New(2 * (s.latency + s.syncTime))}
+		g.mode = mode
+		check(sharing.SetDirect(background, g.etcd.Connect(0).Client(), groupName, mode))
 		g.build()
 		story(g)
 		g.verify()
@@ -72,12 +80,12 @@ func (g *groupWorld) build() {
 		s.add("ALTER QMGR IGQ(ENABLED) DEADQ(%s)", deadLetterQueue)
 		s.add("ALTER CHANNEL(SYSTEM.DEF.SENDER) CHLTYPE(SDR) SHORTTMR(5) SHORTRTY(1000) HBINT(10)")
 		s.add("ALTER CHANNEL(SYSTEM.DEF.RECEIVER) CHLTYPE(RCVR) HBINT(10)")
-		for _, queue := range []string{keptQueue, liveQueue, takenQueue} {
+		for _, queue := range []string{keptQueue, liveQueue, takenQueue, unreadQueue} {
 			s.add("DEFINE QLOCAL(%s) NPMCLASS(HIGH)", queue)
 		}
 		m.defineChannels(&s)
 		m.create()
-		c := qsgnode.Config{Group: groupName, Member: m.name, Listen: m.ip + ":2380", Dir: filepath.Join(paths.Dir(g.dir, m.name), daemon.GroupDir)}
+		c := qsgnode.Config{Group: groupName, Member: m.name, Listen: m.ip + groupPort, Dir: filepath.Join(paths.Dir(g.dir, m.name), daemon.GroupDir)}
 		check(qsgnode.Create(background, &c, "", nil))
 		m.start(s.String())
 	}
@@ -90,7 +98,7 @@ func (g *groupWorld) build() {
 func (p *process) openGroup(dir string, o *qmgr.Options) (obs.Source, error) {
 	m := p.node.inGroup
 	conn := m.g.etcd.Connect(m.g.shape.latency)
-	s := must(qsg.NewOn(dir, o, func(qsgnode.Config, *zerolog.Logger) qsgnode.Store { return memoryStore{m.g.etcd, conn} }))
+	s := must(qsg.NewOn(dir, o, func(qsgnode.Config, *zerolog.Logger) qsgnode.Store { return memoryStore{m.g.etcd, conn, p} }))
 	m.conn.Store(conn)
 	m.service.Store(s)
 	return s.Samples, nil
@@ -100,6 +108,7 @@ func (p *process) openGroup(dir string, o *qmgr.Options) (obs.Source, error) {
 type memoryStore struct {
 	etcd *memetcd.Server
 	conn *memetcd.Conn
+	of   *process
 }
 
 func (s memoryStore) Client() (*clientv3.Client, error) { return s.conn.Client(), nil }
@@ -115,10 +124,44 @@ func (s memoryStore) Usage(context.Context) (sharing.Usage, error) {
 	return sharing.Usage{Revision: s.etcd.Revision()}, nil
 }
 
+func (s memoryStore) DialLink(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return s.of.host.Dial(ctx, address)
+}
+
+func (s memoryStore) ServeLinks(ctx context.Context, serve func(net.Conn)) error {
+	listener, err := s.of.host.Listen(s.of.node.ip + groupPort)
+	if err != nil {
+		return err
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { <-ctx.Done(); listener.Close() })
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			return nil
+		}
+		wg.Go(func() { serve(conn); conn.Close() })
+	}
+}
+
+// metric returns the sum of a metric's samples.
+func (m *member) metric(name string) (sum float64) {
+	m.service.Load().Samples(func(s obs.Sample) {
+		if s.Name == name {
+			sum += s.Value
+		}
+	})
+	return sum
+}
+
 // outage stops the member, and starts it again after meanwhile.
 func (m *member) outage(how ending, seed uint64, meanwhile func()) {
 	if how == killed || how == powerCut {
 		m.conn.Load().Cut.Add(1)
+		m.crashedAt.Store(m.g.etcd.Revision())
 		defer func() { m.failed.Store(m.g.ticks.Add(1)) }()
 	}
 	m.stop(how, seed)

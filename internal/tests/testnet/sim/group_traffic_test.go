@@ -3,11 +3,14 @@ package sim
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -17,6 +20,7 @@ const (
 	liveQueue   = "LIVE"  // for nonpersistent ones; a consumer waits
 	takenQueue  = "TAKEN" // what applications have got from shared queues
 	sharedQueue = "SHARED"
+	unreadQueue = "UNREAD"
 
 	largeSize = 8000 // too long for the shared transmission queue
 	callLimit = time.Minute
@@ -34,6 +38,7 @@ type groupUnit struct {
 	groupRoute
 	began, ended int64 // ticks
 	reason       mqi.RC
+	toFailed     bool // the sender had not yet seen that its target had failed
 	messages     []*groupMessage
 }
 
@@ -51,14 +56,26 @@ func (m *groupMessage) String() string {
 
 // put sends one unit, and returns its reason code.
 func (m *member) put(to *member, queue string, count, size int) mqi.RC {
+	return m.putUnit(to, queue, count, size, false)
+}
+
+// putWithLocalWork sends a persistent message in a unit that can only be committed in etcd.
+func (m *member) putWithLocalWork(to *member) { m.putUnit(to, keptQueue, 1, 0, true) }
+
+func (m *member) putUnit(to *member, queue string, count, size int, localWork bool) mqi.RC {
 	g, p, began := m.g, m.process.Load(), time.Now()
 	u := &groupUnit{groupRoute: groupRoute{m, to, queue, size >= largeSize}, began: g.ticks.Add(1), reason: mqi.MQRC_Q_MGR_NOT_AVAILABLE}
 	p.connect(func(c *qmgr.Conn) {
 		var err error
-		for i := 0; i < count && err == nil; i++ {
-			err = u.putNext(c, size, count > 1)
+		fence, syncpoint := m.service.Load().Entry(sharing.Active, to.name).Revision, count > 1 || localWork
+		u.toFailed = fence != 0 && fence <= to.crashedAt.Load()
+		if localWork {
+			err = mover.Put1(background, c, mover.Destination{Queue: unreadQueue}, mqi.DefaultMD(), nil, mover.PutOptions{})
 		}
-		if err == nil && count > 1 {
+		for i := 0; i < count && err == nil; i++ {
+			err = u.putNext(c, size, syncpoint)
+		}
+		if err == nil && syncpoint {
 			err = c.Commit(background)
 		}
 		_, u.reason = mqi.Reason(err)
@@ -69,6 +86,8 @@ func (m *member) put(to *member, queue string, count, size int) mqi.RC {
 	})
 	u.ended = g.ticks.Add(1)
 	g.reach(outcomeUnknown, u.reason == mqi.MQRC_CALL_INTERRUPTED)
+	g.reach(deliveredDirectly, slices.ContainsFunc(m.service.Load().Sent(), func(s backend.Sent) bool { return s.Direct > 0 }))
+	g.reach(frameUnanswered, m.metric("qmgrd_igq_direct_unanswered_total") > 0)
 	if time.Since(began) > callLimit {
 		g.violate(stuck, m.node, nil, "a put took %v", time.Since(began))
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 )
 
@@ -74,6 +75,7 @@ type Config struct {
 // Store is a sharing.Store that its opener must close.
 type Store interface {
 	sharing.Store
+	Links
 	// Settled reports whether no change of etcd's membership is outstanding.
 	Settled() bool
 	// Replicas counts the embedded nodes, or is 0 if this member does not run one of them.
@@ -106,6 +108,27 @@ func Evict(ctx context.Context, c Config, member string) error {
 	return err
 }
 
+// Direct returns the group's mode of direct delivery, after it has changed it to next unless that is empty.
+func Direct(ctx context.Context, c Config, next direct.Mode) (mode direct.Mode, err error) {
+	if c.External() && next != "" && next != direct.Off {
+		return mode, fmt.Errorf("group %s uses an external etcd, so its members have no port for direct delivery", c.Group)
+	}
+	client, err := c.Connect(ctx)
+	if err != nil {
+		return mode, err
+	}
+	defer client.Close()
+	if next == "" {
+		mode, err = sharing.ReadDirect(ctx, client, c.Group)
+	} else {
+		mode, err = next, sharing.SetDirect(ctx, client, c.Group, next)
+	}
+	if ctx.Err() != nil && err != nil {
+		err = fmt.Errorf("group %s has no quorum: %w", c.Group, err)
+	}
+	return mode, err
+}
+
 // External reports whether the group uses an etcd cluster of its own.
 func (c Config) External() bool { return len(c.Endpoints) > 0 }
 
@@ -114,7 +137,7 @@ func (c Config) Lease() time.Duration { return time.Duration(c.LeaseSeconds) * t
 
 // Identity names the member.
 func (c Config) Identity() sharing.Identity {
-	return sharing.Identity{Group: c.Group, Name: c.Member, Instance: c.Instance}
+	return sharing.Identity{Group: c.Group, Name: c.Member, Instance: c.Instance, LinkAddress: c.Advertise}
 }
 
 // Path returns the path of a file in the group directory.

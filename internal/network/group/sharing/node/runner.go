@@ -93,11 +93,12 @@ func (r *runner) run(ctx context.Context, cluster string, listener net.Listener)
 	}
 	r.publish(r.measure())
 	r.busy.Add(-1)
+	settings.GetConfigForClient = r.config.passLinks
 	front := &http.Server{Handler: r, TLSConfig: settings, ReadHeaderTimeout: requestLimit, ErrorLog: stdlog.New(io.Discard, "", 0),
 		ConnState: new(handshakes).track}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = front.ServeTLS(writeLimitListener{listener}, "", "") }) // until the server stops
+	wg.Go(func() { _ = front.ServeTLS(helloListener{writeLimitListener{listener}}, "", "") }) // until the server stops
 	wg.Go(func() { _ = r.server.grpc.Serve(local) })
 	monitored := make(chan struct{})
 	go func() { r.monitor(ctx); cancel(); close(monitored) }()

@@ -1,0 +1,70 @@
+package direct
+
+import "time"
+
+const (
+	limitCommits = 6 // commit times of etcd
+	minLimit     = 25 * time.Millisecond
+	maxLimit     = time.Second
+
+	// Each of these would take etcd about one more transaction.
+	commitMessages = 100
+	commitBytes    = 256 << 10
+
+	minRest = 10 * time.Millisecond
+	maxRest = time.Second
+
+	// Attempts is how often a sender offers a frame to a target that answers Busy.
+	Attempts = 4
+)
+
+// CommitTime updates the estimate of etcd's commit time with a sample. The estimate rises slowly, because a sample may span an outage.
+func CommitTime(estimate, sample time.Duration) time.Duration {
+	switch {
+	case estimate == 0:
+		return min(sample, maxLimit)
+	case sample < estimate:
+		return (estimate + sample) / 2
+	}
+	return min(estimate+min(sample-estimate, estimate)/8, maxLimit)
+}
+
+// Limit is how long a sender waits for the answer to a frame.
+func Limit(commitTime time.Duration, messages, bytes int) time.Duration {
+	commits := 1 + max(messages/commitMessages, bytes/commitBytes)
+	return min(max(limitCommits*commitTime, minLimit)*time.Duration(commits), maxLimit)
+}
+
+// Health decides whether a sender uses its link to a target. A new link is down.
+type Health struct {
+	up          bool
+	since       time.Time // when it came up
+	pausedUntil time.Time
+	rest        time.Duration
+}
+
+// Up is false from a failure until a probe has succeeded.
+func (h *Health) Up() bool { return h.up }
+
+// Usable reports whether a unit of work may take the link.
+func (h *Health) Usable(now time.Time) bool { return h.up && !now.Before(h.pausedUntil) }
+
+// Rest is the time to wait before the next probe.
+func (h *Health) Rest() time.Duration { return h.rest }
+
+// Failed takes the link down after a refusal or a missing answer. The rest grows while failures follow each other closely.
+func (h *Health) Failed(now time.Time) {
+	if h.up && now.Sub(h.since) > 2*h.rest {
+		h.rest = 0
+	}
+	h.up, h.rest = false, min(max(2*h.rest, minRest), maxRest)
+}
+
+// Recovered brings the link up after a probe.
+func (h *Health) Recovered(now time.Time) { h.up, h.since = true, now }
+
+// Bypassed pauses the link after a unit that can only go through etcd. A frame would have to wait until that unit is delivered,
+// which takes longer than following it.
+func (h *Health) Bypassed(now time.Time, commitTime time.Duration) {
+	h.pausedUntil = now.Add(Limit(commitTime, 0, 0))
+}

@@ -1,0 +1,43 @@
+package igq
+
+import (
+	"context"
+
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// framePrefix and a sender's name are the key in store.TableMeta of the receipt for its last frame.
+const framePrefix = "qsg-frame/"
+
+// LoadFrameReceipts gives the stored receipts to a member that has not started.
+func LoadFrameReceipts(m *qmgr.Manager, member *sharing.Member) error {
+	return m.RangeState(store.TableMeta, []byte(framePrefix), func(key, value []byte) error {
+		member.LoadFrameReceipt(string(key[len(framePrefix):]), direct.ParseReceipt(string(value)))
+		return nil
+	})
+}
+
+// SettleFrames is called after the agent has stopped. It stores the receipts that were only in memory, and deletes all receipts
+// once no copy of their frames can arrive.
+func SettleFrames(m *qmgr.Manager, member *sharing.Member) {
+	var entries []qmgr.StateEntry
+	for sender, r := range member.FrameReceiptsAtStop() {
+		entries = append(entries, qmgr.StateEntry{Table: store.TableMeta, Key: []byte(framePrefix + sender), Value: []byte(r.String())})
+	}
+	if len(entries) == 0 {
+		return
+	}
+	_ = m.SubmitState(entries...).Wait(context.Background()) // otherwise the stop counts as a failure
+	if !member.SettleFrames() {
+		m.Log().Warn().Msg("a direct delivery may be in doubt, because the group did not answer; " +
+			"before you go back to 0.7.0 or earlier, start this member and stop it again")
+		return
+	}
+	for i := range entries {
+		entries[i].Value = nil
+	}
+	_ = m.SubmitState(entries...).Wait(context.Background()) // otherwise the next stop does it
+}
