@@ -152,30 +152,3 @@ func (t *trial) twoHopsIdle() error {
 	t.record("two hops, idle", metricP99, "ms", percentile(times, 99).Seconds()*1000)
 	return nil
 }
-
-// intraGroup sends short messages between two members of a group of three.
-func (t *trial) intraGroup() (err error) {
-	members := make([]*qmgrdConn, replicas)
-	for i := range members {
-		members[i], err = t.startQmgrd(fmt.Sprint("QM", i), "--qsg", "QSG1")
-		if err != nil {
-			return err
-		}
-	}
-	from, to, body := members[0], members[1], make([]byte, shortSize)
-	if t.peer == viaChannels {
-		err = startChannel(from.peer, to.peer)
-	} else {
-		err = from.peer.mqsc("DEFINE CFSTRUCT(BENCH) CFLEVEL(5) RECOVER(YES)",
-			"DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(BENCH) USAGE(XMITQ) MAXMSGL(64512)"+unlimitedDepth,
-			"ALTER QMGR IGQ(ENABLED) CMDSCOPE(*)")
-	}
-	if err := cmp.Or(err, from.peer.mqsc("DEFINE QREMOTE(OUT) RNAME(IN) RQMNAME(QM1)")); err != nil {
-		return err
-	}
-	r := &route{func(n int) error { return from.putAll("OUT", n, body, true) }, []counter{to.depth("IN")}}
-	if err := r.open(); err != nil {
-		return err
-	}
-	return t.timeRoute("intra-group queuing", r)
-}

@@ -50,7 +50,7 @@ var parts = []part{
 	{"two-hops-backlog", 50_000, (*trial).twoHopsBacklog, []string{viaChannels}},
 	{"two-hops-idle", 200, (*trial).twoHopsIdle, []string{viaChannels}},
 	{"hub", 5000, (*trial).hub, []string{"nats", "rabbit-quorum"}},
-	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels}},
+	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directAll, directOff}},
 	{"aggregation", 5000, (*trial).aggregation, []string{"camel"}},
 }
 

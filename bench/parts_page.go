@@ -16,7 +16,8 @@ type partRow struct {
 func (r partRow) String() string { return fmt.Sprintf("%s (%d)", r.work, r.items) }
 
 var partPeerNames = map[string]string{viaChannels: "qmgrd, messages on channels", withNormalClass: "qmgrd, NPMCLASS(NORMAL)",
-	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline"}
+	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline",
+	directAll: "qmgrd, direct delivery of all", directOff: "qmgrd, no direct delivery"}
 
 // partValue is 0 for what was not measured.
 func (m *matrix) partValue(peer string, row partRow, metric string) float64 {
