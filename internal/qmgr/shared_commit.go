@@ -133,7 +133,10 @@ func (m *Manager) commitShared(u *uow) error {
 	}
 	if pending, late := errors.AsType[*backend.Pending](err); late {
 		m.xa.markLate(b)
+		completed := make(chan struct{})
+		pending.Completed = completed
 		m.wg.Go(func() {
+			defer close(completed)
 			if outcome := pending.Wait(); !errors.Is(outcome, backend.ErrUnknown) {
 				finish(outcome)
 			}

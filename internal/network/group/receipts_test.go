@@ -1,7 +1,9 @@
 package group_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -80,4 +82,34 @@ func TestReaderThatLostItsLeaseGetsNoDeliveredMessage(t *testing.T) {
 	})
 	b.faults.onWrite.Store(nil)
 	b.faults.cut.Store(false)
+}
+
+// A message for a shared queue makes the agent's commit depend on etcd, which answers other requests again first.
+func TestAgentWaitsForTheOutcomeOfItsBatch(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	defineTraffic(a, b)
+	a.share("SHARED", "")
+	a.MQSC("DEFINE QREMOTE(OUT) RNAME(SHARED) RQMNAME(%s)", b.Name)
+	sent := make(chan bool)
+	held, resume := context.WithCancel(t.Context())
+	defer resume()
+	b.faults.once("/m/SHARED/", func(tx *txn) (*clientv3.TxnResponse, error) {
+		close(sent)
+		<-held.Done()
+		return tx.apply()
+	})
+	sender := a.open(t, "NEXT", mq.Output)
+	check(t, sender.q.Put(t.Context(), persistent("first"), inUnit))
+	check(t, sender.Put1(t.Context(), "OUT", persistent("shared"), inUnit))
+	check(t, sender.Commit(t.Context()))
+	<-sent
+	b.clock.fast.Store(true) // until the commit has given 2549
+	testnet.Eventually(t, "several leases", func() bool { return b.clock.ahead.Load() > int64(4*longLease*time.Second) })
+	b.clock.fast.Store(false)
+	check(t, sender.send(persistent("second")))
+	wantReason(t, b.open(t, "INBOX", mq.InputShared).tryGet(mq.GetOptions{Wait: 3 * time.Second}), mqi.MQRC_NO_MSG_AVAILABLE)
+	resume()
+	wantTexts(t, []string{string(b.Get("INBOX").Body), string(b.Get("INBOX").Body)}, "first", "second")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
@@ -39,9 +40,10 @@ type Agent struct {
 	user           string
 	configured     func() bool
 	manager        *qmgr.Manager
-	turn           chan struct{} // full while conn, batchLimit and full are in use
+	turn           chan struct{} // full while conn, batchLimit, undecided and full are in use
 	conn           *qmgr.Conn
 	batchLimit     uint64
+	undecided      *backend.Pending // the last commit, if it gave 2549
 	full           mover.Blockages
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
@@ -146,6 +148,9 @@ func (a *Agent) drain(ctx context.Context, until time.Time) (err error) {
 	if d := o.Def(); !qmgr.IsShared(d) || d.Get("USAGE") != "XMITQ" {
 		return errors.New("the queue must have QSGDISP(SHARED) and USAGE(XMITQ)")
 	}
+	if a.awaitsOutcome() {
+		return mqi.E("MQGET", xmitq.IGQQueue, mqi.MQRC_CF_NOT_AVAILABLE)
+	}
 	if a.conn == nil {
 		options := qmgr.ConnectOptions{ApplName: "IGQ agent", ApplType: mqi.MQAT_QMGR, Internal: true, SoleReader: true, WaitsFor: a.waitsFor}
 		if a.conn, err = a.manager.Connect(ctx, auth.System(a.user), options); err != nil {
@@ -162,8 +167,23 @@ func (a *Agent) drain(ctx context.Context, until time.Time) (err error) {
 	}
 	for _, member := range a.group.Departed() {
 		_ = a.moveAll(ctx, source, member) // without a dead-letter queue they stay, and must not hold up this member's own
+		if a.awaitsOutcome() {
+			return mqi.E("MQCMIT", xmitq.IGQQueue, mqi.MQRC_CF_NOT_AVAILABLE)
+		}
 	}
 	return a.moveAll(ctx, source, a.manager.Name())
+}
+
+// awaitsOutcome reports whether an earlier batch is incomplete, so that later messages could overtake it.
+func (a *Agent) awaitsOutcome() bool {
+	if a.undecided != nil {
+		select {
+		case <-a.undecided.Completed:
+			a.undecided = nil
+		default:
+		}
+	}
+	return a.undecided != nil
 }
 
 func (a *Agent) moveAll(ctx context.Context, source qmgr.Handle, member string) error {

@@ -12,6 +12,7 @@ import (
 	traceroute "github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/network/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -51,6 +52,7 @@ func (b *batch) run(ctx context.Context) (err error) {
 		}
 		if failure := b.conn.CommitTo(ctx, done); failure != nil {
 			err, b.batchLimit = failure, 1 // a store may have space for each message but not for all of them
+			b.undecided, _ = errors.AsType[*backend.Pending](failure)
 		} else {
 			b.batchLimit = min(2*b.batchLimit, batchMessages)
 			b.Delivered.Add(b.delivered)
