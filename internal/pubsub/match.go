@@ -55,6 +55,13 @@ func (t *Tree) Candidates(dst []*Sub, topic string, properties func() selector.P
 	return dst
 }
 
+// MayMatch reports whether a topic has subscriptions. Unlike Match, it does not list those that have selectors.
+func (t *Tree) MayMatch(topic string) bool {
+	var by sifting
+	found, _ := t.matchNow(nil, topic, &by)
+	return len(found) > 0 || by.needed
+}
+
 // matchNow is match with the generation that it is of.
 func (t *Tree) matchNow(dst []*Sub, topic string, by *sifting) ([]*Sub, uint64) {
 	t.mu.RLock()

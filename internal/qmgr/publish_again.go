@@ -58,8 +58,7 @@ func (c *Conn) Put1Again(topic string, body []byte) bool {
 		return false
 	}
 	seen := subs.retain.Subscriptions()
-	c.matches = subs.tree.Match(c.matches[:0], topic)
-	if len(c.matches) > 0 {
+	if subs.tree.MayMatch(topic) {
 		return false
 	}
 	md := &last.head.MD

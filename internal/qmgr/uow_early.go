@@ -26,5 +26,5 @@ func (subs *Subscriptions) storeEarly(u *uow) {
 		return
 	}
 	u.tx.Reuse()
-	u.stored = int32(len(u.puts))
+	u.stored, u.spillCheck = int32(len(u.puts)), 0
 }

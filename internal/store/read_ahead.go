@@ -44,9 +44,10 @@ func (r *aheadReader) readAt(f vfs.File, p []byte, off int64) error {
 	return nil
 }
 
-// forget must be called after a range has changed, and before it is read. No read may be in progress.
+// forget must be called after a range has changed, and before it is read. No read may be in progress. It also ends the sequence: in a
+// standing backlog each put reuses the space of the last get, and each get would read a whole window again.
 func (r *aheadReader) forget(changed byteRange) {
 	if changed.off < r.off+int64(len(r.data)) && r.off < changed.end() {
-		r.data = r.data[:0]
+		r.data, r.from = r.data[:0], r.end
 	}
 }

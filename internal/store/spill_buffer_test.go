@@ -18,7 +18,7 @@ import (
 // spillDisk counts the reads and writes of spill and kept files, and lets a test intercept the writes of spill files.
 type spillDisk struct {
 	*errfs.FS
-	calls       atomic.Int64
+	calls, read atomic.Int64
 	beforeWrite func(size int) error
 }
 
@@ -38,6 +38,7 @@ func (d *spillDisk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File,
 
 func (f *spillDiskFile) ReadAt(p []byte, off int64) (int, error) {
 	f.disk.calls.Add(1)
+	f.disk.read.Add(int64(len(p)))
 	return f.File.ReadAt(p, off)
 }
 
@@ -287,5 +288,21 @@ func TestSpillFileStaysSmallIfOneMessageInFiftyStays(t *testing.T) {
 			t.Errorf("%d bytes of messages hold %d bytes of the spill file: %v", queued, file, err)
 		}
 		m.checkAll()
+	}
+}
+
+func TestAStandingBacklogIsNotReadAgainAndAgain(t *testing.T) {
+	const depth, size = 1000, 800
+	r := newSpillRig(t, Options{SpillAll: true})
+	m := r.queue(1, 1)
+	for range depth {
+		r.ok(m.put(size))
+	}
+	for range 2 * depth {
+		m.get(0)
+		r.ok(m.put(size))
+	}
+	if read, got := r.disk.read.Load(), int64(2*depth*(size+200)); read > 3*got {
+		t.Errorf("%d bytes were read for messages of %d", read, got)
 	}
 }

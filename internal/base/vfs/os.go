@@ -132,7 +132,7 @@ func (f osFile) Size() (int64, error) {
 
 // writeZeros stands in for a system call that reserves space.
 func writeZeros(w io.WriterAt, off, size int64) error {
-	buf := make([]byte, 1<<20)
+	buf := make([]byte, min(max(size, 0), 1<<20))
 	for size > 0 {
 		n := min(size, int64(len(buf)))
 		if _, err := w.WriteAt(buf[:n], off); err != nil {
