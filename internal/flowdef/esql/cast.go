@@ -387,7 +387,7 @@ func castToInterval(v Value, t declType) (Value, error) {
 			if t.unit.last != uSecond { // what is finer than the last field is cut
 				v.n -= v.n % size
 			}
-			v.unit = t.unit
+			v.unit, v.zone = t.unit, false
 			return v, nil
 		}
 	case Character:

@@ -124,11 +124,25 @@ func TestLocalTimezoneIsInMinutes(t *testing.T) {
 	table(t, `
 	CAST(LOCAL_TIMEZONE AS INTEGER) / 60             => 1
 	CAST(LOCAL_TIMEZONE AS INTERVAL HOUR TO MINUTE)  => INTERVAL '1:00'
-	EXTRACT(MINUTE FROM LOCAL_TIMEZONE)              => 60
+	EXTRACT(HOUR FROM INTERVAL '90' MINUTE)          => ! has no such field
 	CAST(INTERVAL '1:00' HOUR TO MINUTE AS INTEGER)  => ! : INTERVAL '1:00' cannot be cast
 	CAST(DATE '2024-01-02' AS BOOLEAN)               => ! : DATE '2024-01-02' cannot be cast`)
 	p := linkTexts(computeModule("M", "SET Environment.r = CAST(LOCAL_TIMEZONE AS INTEGER);"))
 	wantResult(t, p, "M", &Invocation{Now: time.Unix(0, 0).In(time.FixedZone("", -210*60))}, "-210")
+}
+
+func TestExtractSplitsTheLocalTimezone(t *testing.T) {
+	for expression, want := range map[string]string{
+		"EXTRACT(HOUR FROM LOCAL_TIMEZONE) * 100 + EXTRACT(MINUTE FROM LOCAL_TIMEZONE)": "530",
+		"EXTRACT(HOUR FROM zone) * 100 + EXTRACT(MINUTE FROM zone)":                     "530",
+		"EXTRACT(HOUR FROM -zone) * 100 + EXTRACT(MINUTE FROM -zone)":                   "-530",
+		"EXTRACT(HOUR FROM zone * 2) * 100 + EXTRACT(MINUTE FROM zone * 2)":             "1100",
+		"EXTRACT(MINUTE FROM zone + INTERVAL '5' MINUTE)":                               "35",
+		"EXTRACT(MINUTE FROM CAST(zone AS INTERVAL MINUTE))":                            "330",
+	} {
+		p := linkTexts(computeModule("M", "DECLARE zone INTERVAL LOCAL_TIMEZONE; SET Environment.r = "+expression+";"))
+		wantResult(t, p, "M", &Invocation{Now: time.Unix(0, 0).In(time.FixedZone("", 330*60))}, want)
+	}
 }
 
 func TestScalarsCanBePassedAsReferences(t *testing.T) {

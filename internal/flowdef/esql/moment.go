@@ -143,6 +143,7 @@ func momentOp(op operator, a, b Value) (v Value, ok bool, err error) {
 			return v, true, fail(0, "%s %s %s overflows INTERVAL", a, op, b)
 		}
 		v = Value{kind: Interval, n: sum.n, unit: unit{min(a.unit.first, b.unit.first), max(a.unit.last, b.unit.last)}}
+		v.zone = a.zone || b.zone
 	case a.kind.isTime() && b.kind == Interval && (op == opAdd || op == opSub):
 		v, err = addInterval(op, a, b)
 	case b.kind.isTime() && a.kind == Interval && op == opAdd:

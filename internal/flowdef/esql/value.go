@@ -64,6 +64,7 @@ type Value struct {
 	kind    Kind
 	unit    unit    // of an INTERVAL
 	padding padding // of a CHARACTER
+	zone    bool    // the INTERVAL is LOCAL_TIMEZONE, or was computed from it
 	n       int64
 	s       string
 	d       *apd.Decimal
