@@ -3,6 +3,7 @@ package flowimport
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -273,12 +274,22 @@ func (f *Flow) resolvePolicy(n *flatNode, attrs map[string]string) {
 	}
 	attrs["AGGRNAME"] = objectName(name)
 	f.addPolicy(attrs["AGGRNAME"], found[0])
-	same := func(a, b *element) bool { return a.name == b.name && a.value() == b.value() }
 	for _, other := range found[1:] {
-		if !slices.EqualFunc(found[0].children, other.children, same) {
+		if !maps.Equal(policyValues(found[0]), policyValues(other)) {
 			f.Problems.blockf(n.Position, unresolved, "node %q: policy %s may be that of %s or %s", n.label, name, found[0].File, other.File)
 		}
 	}
+}
+
+// policyValues returns what a policy sets. Properties that the import ignores do not make two policies differ.
+func policyValues(policy *element) properties {
+	values := properties{}
+	for _, e := range policy.children {
+		if key := policyAttributes[e.name]; key != "" && e.value() != "" {
+			values[key] = e.value()
+		}
+	}
+	return values
 }
 
 func (f *Flow) addPolicy(name string, policy *element) {

@@ -170,13 +170,16 @@ func (p *project) findFiles(path string, from *file) (found []*file) {
 			switch shared := sharedFolders(name, absolute(from.name)); {
 			case shared > best:
 				best, found = shared, []*file{f}
-			case shared == best && (f.read != nil || f.text != found[0].text):
+			case shared == best && !sameText(f, found[0]):
 				found = append(found, f)
 			}
 		}
 	}
 	return found
 }
+
+// sameText reads both files. One that cannot be read differs from all others.
+func sameText(a, b *file) bool { return a.load() == nil && b.load() == nil && a.text == b.text }
 
 // sharedFolders counts the folders with which two paths begin.
 func sharedFolders(a, b string) (count int) {

@@ -114,6 +114,26 @@ func TestWhatCannotBeResolvedIsReported(t *testing.T) {
 	}
 }
 
+func TestEqualCopiesAreNotAmbiguous(t *testing.T) {
+	const schema = `<schema xmlns="http://www.w3.org/2001/XMLSchema" targetNamespace="urn:o"><element name="order" type="string"/></schema>`
+	const timeout, prefix = "<timeoutSeconds>7</timeoutSeconds>", "<queuePrefix>X</queuePrefix>"
+	policy := func(text string) string {
+		return `<policy policyType="Aggregation" policyName="P">` + text + "</policy>"
+	}
+	mapText := mapXML(xmlOutput, transformXML("move", "order", "order"))
+	inFolder(t, tree{
+		"F.msgflow": flowXML(input, node("MSLMapping", "m", `mappingExpression="msl://{default}#M"`), wire("in", "m")),
+		"a/M.map":   mapText, "b/M.map": mapText, "c/order.xsd": schema, "d/order.xsd": schema,
+		"G.msgflow":     using("AggregateControl", `aggregateName="P"`),
+		"a/P.policyxml": policy(timeout + prefix), "b/P.policyxml": policy(prefix + timeout + "<timeoutThreads/>"),
+	})
+	r, err := Import(".")
+	must(t, err)
+	if len(r.Imported) != 2 || strings.Contains(fmt.Sprint(r.Problems), "may be") {
+		t.Errorf("%d flows were imported: %v", len(r.Imported), r.Problems)
+	}
+}
+
 func TestTheSummaryRanksWhatBlocksFlows(t *testing.T) {
 	soap, java := node("SOAPInput", "soap", ""), node("JavaCompute", "java", "")
 	fanIn := flowXML(node("AggregateReply", "r", `aggregateName="A"`))
