@@ -20,8 +20,8 @@ const (
 
 var errNoRoom = errors.New("no room in the memory budget")
 
-// newScriptsQuota returns the part of the memory budget for the scripts of all deployments and comparisons.
-func newScriptsQuota() *membudget.Quota { return &membudget.Quota{Size: membudget.Limit() / 2} }
+// newScriptsQuota limits the scripts of all deployments and comparisons. It refuses only what alone would exceed the memory budget.
+func newScriptsQuota() *membudget.Quota { return &membudget.Quota{Size: membudget.Limit()} }
 
 // scriptsBody charges a quota for what is read from a request.
 type scriptsBody struct {
