@@ -35,8 +35,9 @@ func (c *Conn) EndBatch() {
 	if c.batch == nil {
 		return
 	}
-	if c.begin("MQPUT", "") != nil {
+	if err := c.begin("MQPUT", ""); err != nil {
 		c.m.leftover(&c.batch.unit)
+		c.failBatch(c.batch, err)
 		c.batch = nil
 		return
 	}
@@ -48,10 +49,13 @@ func (c *Conn) commitBatch() {
 	b := c.batch
 	c.batch = nil
 	defer c.m.leftover(&b.unit)
-	err := storeReason("MQPUT", b.to.opened, c.m.commit(&b.unit))
-	if err == nil {
-		return
+	if err := storeReason("MQPUT", b.to.opened, c.m.commit(&b.unit)); err != nil {
+		c.failBatch(b, err)
 	}
+}
+
+// failBatch corrects what MQSTAT will report.
+func (c *Conn) failBatch(b *putBatch, err error) {
 	pmo := mqi.PMO{Options: mqi.MQPMO_ASYNC_RESPONSE, ResolvedQName: b.to.qName, ResolvedQMgrName: b.to.qmgrName}
 	for range b.puts { // they were counted as successful
 		c.async.Undo()

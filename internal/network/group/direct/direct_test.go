@@ -84,18 +84,46 @@ func TestRestGrowsWhileALinkKeepsFailing(t *testing.T) {
 	var h Health
 	now := time.Unix(1, 0)
 	for range 10 {
-		h.Recovered(now)
-		h.Failed(now)
+		h.Recovered()
+		h.Failed()
 	}
 	if h.Usable(now) || h.Rest() != maxRest {
 		t.Fatalf("after ten failures: %+v", h)
 	}
-	h.Recovered(now)
+	h.Recovered()
 	if h.Bypassed(now, 0); h.Usable(now) || !h.Usable(now.Add(minLimit)) {
 		t.Fatalf("after a unit through etcd: %+v", h)
 	}
-	if h.Failed(now.Add(time.Minute)); h.Rest() != minRest {
-		t.Fatalf("after a minute without failures: %+v", h)
+	h.Failed()
+	if h.Rest() != maxRest {
+		t.Fatalf("after only a probe has succeeded: %+v", h)
+	}
+	h.Delivered(0, minLimit)
+	h.Failed()
+	if h.Rest() != minRest {
+		t.Fatalf("after a delivery: %+v", h)
+	}
+}
+
+func TestOnlyLastingSlownessTakesALinkDown(t *testing.T) {
+	var h Health
+	for range 2 {
+		for i := 1; i < maxSlow+2; i++ {
+			if well := h.Delivered(minLimit, minLimit); well != (i < maxSlow) {
+				t.Fatalf("slow answer %d: well is %t", i, well)
+			}
+		}
+		if !h.Delivered(minLimit/2, minLimit) {
+			t.Fatal("a quick answer counts as slow")
+		}
+	}
+}
+
+func TestTargetRefusesASenderWithoutAFence(t *testing.T) {
+	v, stranger := View{Member: "B", Run: "now", Revision: 20, Mode: Persistent, Confirmed: true}, header
+	stranger.Fence = 0
+	if v.Admit(stranger) != Refuse {
+		t.Error("it was admitted")
 	}
 }
 

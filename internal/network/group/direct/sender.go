@@ -16,6 +16,8 @@ const (
 
 	// Attempts is how often a sender offers a frame to a target that answers Busy.
 	Attempts = 4
+	// maxSlow is how many answers in a row may take over half their limit.
+	maxSlow = 8
 )
 
 // CommitTime updates the estimate of etcd's commit time with a sample. The estimate rises slowly, because a sample may span an outage.
@@ -38,7 +40,7 @@ func Limit(commitTime time.Duration, messages, bytes int) time.Duration {
 // Health decides whether a sender uses its link to a target. A new link is down.
 type Health struct {
 	up          bool
-	since       time.Time // when it came up
+	slow        int // answers in a row
 	pausedUntil time.Time
 	rest        time.Duration
 }
@@ -52,16 +54,23 @@ func (h *Health) Usable(now time.Time) bool { return h.up && !now.Before(h.pause
 // Rest is the time to wait before the next probe.
 func (h *Health) Rest() time.Duration { return h.rest }
 
-// Failed takes the link down after a refusal or a missing answer. The rest grows while failures follow each other closely.
-func (h *Health) Failed(now time.Time) {
-	if h.up && now.Sub(h.since) > 2*h.rest {
-		h.rest = 0
+// Failed takes the link down after a refusal or a missing answer. The rest grows until messages are delivered in good time again,
+// because a target may pass probes and still fail every frame.
+func (h *Health) Failed() { h.up, h.rest = false, min(max(2*h.rest, minRest), maxRest) }
+
+// Delivered notes how long a frame with messages took. It returns false if the target keeps its senders waiting for longer than etcd
+// would, although it answers within the limit.
+func (h *Health) Delivered(took, limit time.Duration) (well bool) {
+	if took <= limit/2 {
+		h.slow, h.rest = 0, 0
+		return true
 	}
-	h.up, h.rest = false, min(max(2*h.rest, minRest), maxRest)
+	h.slow = min(h.slow+1, maxSlow)
+	return h.slow < maxSlow
 }
 
 // Recovered brings the link up after a probe.
-func (h *Health) Recovered(now time.Time) { h.up, h.since = true, now }
+func (h *Health) Recovered() { h.up = true }
 
 // Bypassed pauses the link after a unit that can only go through etcd. A frame would have to wait until that unit is delivered,
 // which takes longer than following it.

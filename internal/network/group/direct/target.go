@@ -31,7 +31,7 @@ func (v View) Admit(h Header) Verdict {
 		return Wait
 	case v.Cut > h.Revision: // the sender has given the frame up
 		return Refuse
-	case v.SenderFence != h.Fence: // a cut ends with its sender's lease
+	case v.SenderFence != h.Fence, h.Fence == 0: // a cut ends with its sender's lease
 		return Refuse
 	case v.Copies: // they need the receipt that this frame would replace
 		return Refuse

@@ -122,7 +122,7 @@ func (l *link) passLead(healthy bool) {
 			u.turn <- notSent
 		}
 		l.waiting = nil
-		l.health.Failed(l.now())
+		l.health.Failed()
 		l.failed.Raise()
 	}
 	if l.busy = len(l.waiting) > 0; l.busy {
@@ -143,8 +143,9 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 	for _, u := range units {
 		frame.Messages, bytes, persistent = append(frame.Messages, u.messages...), bytes+u.bytes, persistent || u.persistent
 	}
-	answer, err := direct.Busy, error(nil)
+	answer, err, began := direct.Busy, error(nil), time.Time{}
 	for attempt := 0; attempt < direct.Attempts && answer == direct.Busy && err == nil; attempt++ {
+		began = l.now()
 		answer, err = l.exchange(&frame, bytes)
 	}
 	if err != nil {
@@ -156,10 +157,13 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 		}
 		return inDoubt, false
 	}
-	if out.End(); answer == direct.Delivered {
-		return delivered, true
+	out.End()
+	if answer != direct.Delivered {
+		return notSent, false
 	}
-	return notSent, answer == direct.Busy
+	took, limit := l.now().Sub(began), direct.Limit(l.sender.member.CommitTime(), len(frame.Messages), bytes)
+	l.locked(func() { healthy = l.health.Delivered(took, limit) })
+	return delivered, healthy
 }
 
 // exchange sends a frame and reads its answer. It closes the connection if there is none in time.
@@ -201,9 +205,9 @@ func (l *link) restore() {
 		well := sharing.Sleep(ctx, health.Rest()) && l.probe(ctx)
 		l.locked(func() {
 			if well {
-				l.health.Recovered(l.now())
+				l.health.Recovered()
 			} else {
-				l.health.Failed(l.now())
+				l.health.Failed()
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package igq
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -150,6 +151,9 @@ func unpack(messages []direct.Message, now time.Time) (list []*arrival, persiste
 		}
 		if head.Expire != 0 && head.Expire <= now.UnixMilli() || len(head.Props) > 0 || next.header.MD.Format == traceroute.Format {
 			return nil, false, sharing.ErrFrameRefused
+		}
+		if len(messages) > 1 { // a message that stays queued must not keep the whole frame in memory
+			next.body = bytes.Clone(next.body)
 		}
 		next.header.MD.Expiry = msghead.ExpiryLeft(now, head.Expire)
 		list[i], next.priority, persistent = next, head.Deliver, persistent || head.MD.Persistence == mqi.MQPER_PERSISTENT

@@ -32,8 +32,12 @@ func (m *Member) commit(u backend.Unit, label string, fence int64) error {
 		return err
 	}
 	defer release()
-	if m.filledByDelivered(u.Puts) {
+	switch {
+	case !m.filledByDelivered(u.Puts):
+	case label == "":
 		m.SettleDeliveries()
+	default: // this member would answer only after the copy is stored
+		_ = m.DeleteDelivered() // after a failure, the commit finds the queue full
 	}
 	r, err := m.removals(u.Gets)
 	if err != nil {

@@ -131,6 +131,9 @@ func (m *Member) settle(matters func(member string) bool) bool {
 		return false
 	}
 	asked := m.Entry(settling, settleRequest).Revision
+	if asked == 0 { // another member has replaced the request, and then stopped
+		return false
+	}
 	ctx, cancel := context.WithTimeout(m.ctx, settleLimit)
 	defer cancel()
 	return m.WaitFor(ctx, func() bool {

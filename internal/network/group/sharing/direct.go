@@ -92,6 +92,10 @@ func (m *Member) BeginFrame(target string) *Outgoing {
 	if m.fence == 0 || len(m.unawaited) > 0 || m.sending[target] != nil || active.Revision == 0 || m.directMode() == direct.Off {
 		return nil
 	}
+	// The target would refuse the frame. If it has failed instead, the copy would make the reader wait for it.
+	if own, others := m.readersOf(m.opt.DeliveryQueue); own != "" || len(others) > 0 {
+		return nil
+	}
 	m.sending[target] = make(Signal)
 	return &Outgoing{member: m, lease: m.lease, Address: m.tables[links][target].Value, Header: direct.Header{ID: m.NewID(),
 		Sender: m.opt.Name, Target: target, Run: active.Value, Fence: m.fence, Revision: max(m.revision, m.lastWrite, m.fence)}}

@@ -30,7 +30,7 @@ func (m *Member) excludeDelivered(q *queue) error {
 			return err
 		}
 		asked := m.Entry(settling, settleRequest).Revision
-		answered := func(name string) bool { return parseFence(m.Entry(settling, name).Value) >= asked }
+		answered := func(name string) bool { return asked != 0 && parseFence(m.Entry(settling, name).Value) >= asked }
 		ctx, cancel := context.WithTimeout(m.ctx, maxWait)
 		defer cancel()
 		m.WaitFor(ctx, func() bool {

@@ -90,6 +90,22 @@ var directStories = map[string]func(directRoute){
 		extra.Store(int64(time.Second))
 		r.costsLittle(func() { extra.Store(0) })
 	},
+	"sluggish target": func(r directRoute) {
+		extra := &r.to.process.Load().disk.extraSyncTime
+		extra.Store(int64(3 * etcdPut))
+		slow := 0
+		for range 300 {
+			if r.put(keptQueue, 0) > etcdPut {
+				slow++
+			}
+		}
+		if slow == 0 || slow > 25 {
+			r.Errorf("%d of 300 puts waited for the target", slow)
+		}
+		r.wantUnanswered(0)
+		extra.Store(0)
+		r.awaitLink()
+	},
 	"by turns": func(r directRoute) {
 		for range 20 {
 			r.from.putWithLocalWork(r.to)
