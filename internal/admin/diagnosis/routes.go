@@ -100,8 +100,8 @@ func WaitingMembers(m *qmgr.Manager) string {
 		case group.IsAbsent(member):
 			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
 		default:
-			parts = append(parts, fmt.Sprintf("%d wait for member %s, where one full queue holds up all others (qmgrd top there shows if one is)",
-				n, member))
+			parts = append(parts, fmt.Sprintf("%d wait for member %s, which does not respond or has a full queue that holds up all others "+
+				"(qmgrd top there shows which)", n, member))
 		}
 	}
 	return strings.Join(parts, "; ")

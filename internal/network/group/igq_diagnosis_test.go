@@ -45,7 +45,7 @@ func TestToolsNameTheMemberThatMessagesWaitFor(t *testing.T) {
 
 	b.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(LQ1) MAXDEPTH(0)")
 	check(t, p.sender.send(persistent("held")))
-	a.WaitTop("Held up", "1 wait for member QMG2, where one full queue holds up all others")
+	a.WaitTop("Held up", "1 wait for member QMG2, which does not respond or has a full queue")
 
 	b.Stop()
 	p.put(small)

@@ -107,7 +107,8 @@ func describe(path xmitq.Route, state xmitq.Group, err error) string {
 func describeDirect(mode direct.Mode, persistent bool) string {
 	switch {
 	case mode.Carries(persistent):
-		return "directly, if the target is ready and the unit of work only puts for it; otherwise through etcd"
+		return "directly, if the target is active and keeps up, the transmission queue allows gets and has no reader, " +
+			"and the unit of work only puts for that target; otherwise through etcd"
 	case mode == direct.Off:
 		return "through etcd, because direct delivery is off, or an active member's release does not have it"
 	}
