@@ -14,7 +14,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
 .PHONY: e2e-package e2e-run e2e-security e2e-clients e2e-recovery
-.PHONY: crash-core bench-core help help-all lint release-check all build demo check fmt vet staticcheck tidy bench bench-servers fuzz crash e2e samples bench-java install cross clean
+.PHONY: crash-core bench-core help help-all lint release-check all build demo demo-console check fmt vet staticcheck tidy bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
 
@@ -35,9 +35,12 @@ build: ## build bin/qmgrd and bin/runmqsc
 	$(BUILD) -o $(BIN)/qmgrd ./cmd/qmgrd
 	$(BUILD) -o $(BIN)/runmqsc ./cmd/runmqsc
 
-# A queue manager from nothing to surviving a restart, in a temporary directory.
-demo: build ## create, use, kill and restart a queue manager
-	@BIN='$(CURDIR)/$(BIN)' testdata/demo.sh
+# Both run three queue managers on loopback, in a temporary directory.
+demo: build ## show the topic tree, NPMCLASS, the system queues, intra-group queuing and aggregation
+	@BIN='$(abspath $(BIN))' examples/demo.sh
+
+demo-console: build ## run three queue managers under light traffic with the web console, until Ctrl-C
+	@BIN='$(abspath $(BIN))' examples/demo-console.sh
 
 # What must be clean before a commit.
 lint: fmt vet staticcheck ## run gofmt, go vet and staticcheck

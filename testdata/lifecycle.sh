@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# make demo: a queue manager from nothing, through a restart. Ends with an error at the first thing that is not as it
-# should be. BIN is where the binaries are.
+# Takes a queue manager from its creation through a restart, and fails at the first wrong result. TestLifecycle in cmd/qmgrd runs it.
+# BIN is the directory of the programs.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
@@ -12,7 +12,7 @@ exec 3>&1 # commands are shown, but are no part of what is compared
 say()  { printf '\n\033[1m== %s\033[0m\n' "$*"; }
 run()  { printf '$ %s\n' "$*" >&3; "$@"; }
 want() { # want TEXT FILE: the text must be there
-  grep -qF -- "$1" "$2" || { printf 'demo: expected "%s", got:\n' "$1" >&2; cat "$2" >&2; exit 1; }
+  grep -qF -- "$1" "$2" || { printf 'lifecycle: expected "%s", got:\n' "$1" >&2; cat "$2" >&2; exit 1; }
 }
 
 say "Create and start queue manager QM1"
@@ -21,8 +21,8 @@ run qmgrd start QM1 --listen 127.0.0.1:0 --detach
 run qmgrd status
 qmgrd status QM1 --json > "$work/status"; want '"status":"Running"' "$work/status"
 
-say "MQSC: testdata/demo.mqsc piped into runmqsc"
-run runmqsc QM1 < "$here/demo.mqsc" | tee "$work/report"
+say "MQSC: testdata/lifecycle.mqsc piped into runmqsc"
+run runmqsc QM1 < "$here/lifecycle.mqsc" | tee "$work/report"
 want 'No commands have a syntax error.' "$work/report"
 want 'All valid MQSC commands were processed.' "$work/report"
 
@@ -43,7 +43,7 @@ done
 printf '%s\n' 1.20 1.25 | run qmgrd publish QM1 Price/Fruit/Apples
 wait $sub
 cat "$work/prices"
-[ "$(cat "$work/prices")" = $'1.20\n1.25' ] || { echo 'demo: the subscriber did not receive the publications' >&2; exit 1; }
+[ "$(cat "$work/prices")" = $'1.20\n1.25' ] || { echo 'lifecycle: the subscriber did not receive the publications' >&2; exit 1; }
 
 say "Display objects and status"
 printf "DISPLAY QLOCAL(ORDERS.IN) CURDEPTH DEFPSIST\nDISPLAY QSTATUS(ORDERS.FAST) CURDEPTH\nDISPLAY CHLAUTH(APP.SVRCONN)\n" |
@@ -65,13 +65,13 @@ want 'DESCR(orders, persistent by default)' "$work/after"
 want 'TOPICSTR(Price/Fruit)' "$work/after"
 want 'DEADQ(ORDERS.DEAD)' "$work/after"
 run qmgrd get QM1 ORDERS | tee "$work/got"
-[ "$(cat "$work/got")" = $'order 2\norder 3' ] || { echo 'demo: the persistent messages changed across the restart' >&2; exit 1; }
+[ "$(cat "$work/got")" = $'order 2\norder 3' ] || { echo 'lifecycle: the persistent messages changed across the restart' >&2; exit 1; }
 run qmgrd get QM1 ORDERS.FAST | tee "$work/got"
-[ "$(cat "$work/got")" = $'quick 1\nquick 2' ] || { echo 'demo: NPMCLASS(HIGH) did not keep its messages' >&2; exit 1; }
+[ "$(cat "$work/got")" = $'quick 1\nquick 2' ] || { echo 'lifecycle: NPMCLASS(HIGH) did not keep its messages' >&2; exit 1; }
 
 say "Export the object definitions as MQSC"
 run qmgrd export QM1 > "$work/export"
 grep -A4 "ORDERS.IN" "$work/export" | sed 8q
 want 'ORDERS.IN' "$work/export"
 run qmgrd stop QM1 -i -w
-printf '\n\033[1mdemo: all checks passed.\033[0m\n'
+printf '\n\033[1mlifecycle: all checks passed.\033[0m\n'
