@@ -11,7 +11,7 @@ import (
 
 // Acceptance 000/50: the user guide says what keeps a topic and how to see it, in commands that work.
 func TestAcceptance000Guide(t *testing.T) {
-	b, err := os.ReadFile("../../docs/topics.md")
+	b, err := os.ReadFile("../../docs/topic-tree.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func TestAcceptance000Guide(t *testing.T) {
 		"RETAINED", "'USA/Alabama/+'", "TYPE(PUB) ACTCONN", "TYPE(SUB)", "DISPLAY PUBSUB ALL", "TPCOUNT", "TREELIFE(900)",
 		"CLEAR TOPICSTR"} {
 		if !strings.Contains(guide, want) {
-			t.Errorf("docs/topics.md does not say %q", want)
+			t.Errorf("docs/topic-tree.md does not say %q", want)
 		}
 	}
 	n := 0
@@ -31,6 +31,6 @@ func TestAcceptance000Guide(t *testing.T) {
 		}
 	}
 	if n < 15 {
-		t.Errorf("only %d commands found in docs/topics.md", n)
+		t.Errorf("only %d commands found in docs/topic-tree.md", n)
 	}
 }

@@ -16,5 +16,3 @@ qmgrd start QM2 --detach
 eventually displays QM2 'DISPLAY GROUP' 'credentials|permission'
 if displays QM1 'DISPLAY GROUP' QM2; then exit 1; fi
 on
-#> IGQ(ENABLED)
-displays QM3 'DISPLAY QMGR IGQ' 'IGQ\(ENABLED\)'

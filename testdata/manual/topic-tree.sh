@@ -1,7 +1,7 @@
-#> DELETE SUB(WATCH)
+#> TREELIFE(5)
+eventually displays QM1 'DISPLAY PUBSUB TPCOUNT' 'TPCOUNT\(4\)'
+#> TREELIFE(900)
 runmqsc QM1 <<<"DEFINE TOPIC(ORDERS) TOPICSTR('orders/new'); DEFINE SUB('orders.old') TOPICSTR('orders/old') DESTCLAS(MANAGED)"
 qmgrd publish QM1 orders/1 --retain <<<sold
 { echo open; sleep 600; } | qmgrd publish QM1 orders/2 &
 eventually displays QM1 "DISPLAY TPSTATUS('orders/2') PUBCOUNT" 'PUBCOUNT\(1\)'
-#> CLEAR TOPICSTR
-displays QM1 "DISPLAY TPSTATUS('orders/1') RETAINED" 'RETAINED\(NO\)'

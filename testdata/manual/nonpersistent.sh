@@ -1,0 +1,2 @@
+#> STOP CHANNEL
+eventually displays QM1 'DISPLAY CHSTATUS(QM1.QM2)' 'STATUS\(STOPPED\)'
