@@ -146,9 +146,20 @@ func everyRoute() []string {
 // releasedEquivalents gives each path that is newer than the release one that must admit the same callers.
 var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath}
 
+// newRoutes have no equivalent in the release. Each lists the users that it admits, and their outcome; the topic has no retained publication.
+var newRoutes = map[string]struct{ users, outcome string }{
+	"GET " + api.BranchesPath: {"admin", "200 []"},
+	"GET /qmgrd/retained":     {"admin messaging", "404 [{MQWB9130E 0}]"},
+}
+
 // equivalentOutcome is outcome for the release. The network view admits the callers of top, but is protected like any POST.
 func (p *httpsPort) equivalentOutcome(method, path string, caller routeCaller) string {
+	route, isNew := newRoutes[method+" "+path]
 	switch forged := strings.HasPrefix(caller.credentials, "cookie "); {
+	case isNew && slices.Contains(strings.Fields(route.users), caller.user):
+		return route.outcome
+	case isNew && caller.user != "":
+		return "403 [{MQWB9300E 2035}]"
 	case path == api.NetworkPath && forged:
 		path = api.RoutePath
 	case path == api.NetworkPath:
