@@ -4,7 +4,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -12,7 +11,8 @@ import (
 
 // excuse is an exception in docs/guarantees.md.
 type excuse struct {
-	quote  string
+	anchor string // the page marks the exception with <!-- exception: anchor -->
+	quote  string // a summary, for reports
 	covers func(violation) bool
 }
 
@@ -26,153 +26,175 @@ var (
 
 var excuses = []excuse{
 	// Nonpersistent and expiring messages.
-	{"A crash or a preemptive stop loses nonpersistent messages, even with NPMCLASS(HIGH)", func(v violation) bool {
+	{"crash", "A crash or a preemptive stop loses nonpersistent messages, even with NPMCLASS(HIGH)", func(v violation) bool {
 		return v.isMissingNonpersistent() && v.inTransit(crash).onRoute(v).unrepairedAt(v.message.sent).exist()
 	}},
-	{"A clean stop loses a nonpersistent message that waits on a queue with NPMCLASS(NORMAL)", func(v violation) bool {
+	{"class-normal", "A clean stop loses a nonpersistent message that waits on a queue with NPMCLASS(NORMAL)", func(v violation) bool {
 		return v.isMissingNonpersistent() && !v.w.shape.high && v.inTransit(restart).onRoute(v).unrepairedAt(v.message.sent).exist()
 	}},
-	{"A restart removes nonpersistent retained publications, although a neighbor may replay them", func(v violation) bool {
-		return v.is(notRetained) && !v.message.persistent && v.node == v.message.sender &&
-			v.sincePut(stops...).on(v.node).unrepairedAt(v.message.sent).exist()
-	}},
-	{"Without NPMCLASS(HIGH), a fast channel that is interrupted can lose nonpersistent messages", func(v violation) bool {
-		return v.isMissingNonpersistent() && !v.w.shape.high && v.node != v.message.sender &&
-			v.inTransit(crash, cut, resetConnections, stopChannel, suspend).onRoute(v).exist()
-	}},
-	{"Without NPMCLASS(HIGH), a fast channel drops nonpersistent messages that it cannot put or dead-letter", func(v violation) bool {
-		return v.isMissingNonpersistent() && !v.w.shape.high && !v.w.shape.deadQueue &&
-			v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
-	}},
-	{"Without a dead-letter queue, a topic host that has left its cluster discards nonpersistent publications", func(v violation) bool {
-		return v.isLostPublication() && !v.message.persistent && !v.w.shape.deadQueue && v.discardedByFormerHost()
-	}},
-	{"A message that expires on its way is discarded", func(v violation) bool {
+	{"retained-restart", "A restart removes nonpersistent retained publications, although a neighbor may replay them",
+		func(v violation) bool {
+			return v.is(notRetained) && !v.message.persistent && v.node == v.message.sender &&
+				v.sincePut(stops...).on(v.node).unrepairedAt(v.message.sent).exist()
+		}},
+	{"fast-interrupted", "Without NPMCLASS(HIGH), a fast channel that is interrupted can lose nonpersistent messages",
+		func(v violation) bool {
+			return v.isMissingNonpersistent() && !v.w.shape.high && v.node != v.message.sender &&
+				v.inTransit(crash, cut, resetConnections, stopChannel, suspend).onRoute(v).exist()
+		}},
+	{"fast-undeliverable", "Without NPMCLASS(HIGH), a fast channel drops nonpersistent messages that it cannot put or dead-letter",
+		func(v violation) bool {
+			return v.isMissingNonpersistent() && !v.w.shape.high && !v.w.shape.deadQueue &&
+				v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
+		}},
+	{"former-topic-host", "Without a dead-letter queue, a topic host that has left its cluster discards nonpersistent publications",
+		func(v violation) bool {
+			return v.isLostPublication() && !v.message.persistent && !v.w.shape.deadQueue && v.discardedByFormerHost()
+		}},
+	{"expired", "A message that expires on its way is discarded", func(v violation) bool {
 		return v.is(lost) && v.message.expires && v.inTransit(delays...).begunBy(v.message.ended.Add(lifetime)).exist()
 	}},
 
 	// Subscriptions that are not in place.
-	{"A subscription misses what is published elsewhere before its proxy subscriptions are in place", func(v violation) bool {
-		return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
-	}},
-	{"A subtree that joins exchanges no publications whose publisher has not heard of an earlier change of parent", func(v violation) bool {
-		return v.isLostPublication() && v.withheldAfterAJoin()
-	}},
-	{"Publications do not pass between a hierarchy and a child that has left it", func(v violation) bool {
+	{"no-proxy-yet", "A subscription misses what is published elsewhere before its proxy subscriptions are in place",
+		func(v violation) bool {
+			return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
+		}},
+	{"join-after-move", "A subtree that joins exchanges no publications whose publisher has not heard of an earlier change of parent",
+		func(v violation) bool {
+			return v.isLostPublication() && v.withheldAfterAJoin()
+		}},
+	{"child-left", "Publications do not pass between a hierarchy and a child that has left it", func(v violation) bool {
 		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.latestEpoch()).exist()
 	}},
-	{"Publications do not pass between a cluster and a member that has left or was removed", func(v violation) bool {
+	{"member-left", "Publications do not pass between a cluster and a member that has left or was removed", func(v violation) bool {
 		return v.isLostPublication() && v.inTransit(absences...).separating(v).exist()
 	}},
 
 	// Moves and recoveries.
-	{"Subscribers can miss publications if a child changes its parent before the new route is confirmed", func(v violation) bool {
-		return v.isLostPublication() && v.afterUnconfirmedSwitch()
-	}},
-	{"Until a neighbor contacts a re-created queue manager, its publications stay local and leave no version", func(v violation) bool {
-		withoutVersion := v.is(wentBack) && v.node == v.message.sender
-		return (v.isLostPublication() || withoutVersion) && v.publishedBeforeFirstContact()
-	}},
-	{"A publication that a recovering queue manager cannot hold goes at once, to known neighbors only", func(v violation) bool {
-		return (v.is(overtaken) || v.isLostPublication() && v.crossedForgotten(v.atPublisher)) && v.couldNotBeHeld()
-	}},
-	{"A forgotten neighbor misses a recovering queue manager's own nonpersistent publications until it reports", func(v violation) bool {
-		return v.isLostPublication() && !v.message.persistent && v.crossedForgotten(v.atPublisher)
-	}},
-	{"A subscription that a backup lacks gets nonpersistent copies for only a tenth of a transmission queue", func(v violation) bool {
-		return v.lostForLackOfRoom() && !v.message.persistent
-	}},
-	{"With the hold off, a forgotten child misses publications if the first neighbor heard had missed its join", func(v violation) bool {
-		return v.isLostPublication() && v.crossedForgotten(func(l link) bool { return !l.hold && l.unaware })
-	}},
-	{"With the hold off, a restored member that is no topic host can publish before it knows a newer member", func(v violation) bool {
-		return v.isLostPublication() && v.crossedForgotten(v.isToNewerMember)
-	}},
-	{"After a recovery times out, a silent neighbor can miss publications if its transmission queue is blocked", func(v violation) bool {
-		return v.lostForLackOfRoom() && v.skippedAfterTimeout()
-	}},
-	{"After a recovery times out, a forgotten neighbor misses publications until it reports", func(v violation) bool {
+	{"unconfirmed-switch", "Subscribers can miss publications if a child changes its parent before the new route is confirmed",
+		func(v violation) bool {
+			return v.isLostPublication() && v.afterUnconfirmedSwitch()
+		}},
+	{"before-first-contact", "Until a neighbor contacts a re-created queue manager, its publications stay local and leave no version",
+		func(v violation) bool {
+			withoutVersion := v.is(wentBack) && v.node == v.message.sender
+			return (v.isLostPublication() || withoutVersion) && v.publishedBeforeFirstContact()
+		}},
+	{"cannot-hold", "A publication that a recovering queue manager cannot hold goes at once, to known neighbors only",
+		func(v violation) bool {
+			return (v.is(overtaken) || v.isLostPublication() && v.crossedForgotten(v.atPublisher)) && v.couldNotBeHeld()
+		}},
+	{"forgotten-nonpersistent", "A forgotten neighbor misses a recovering queue manager's own nonpersistent publications until it reports",
+		func(v violation) bool {
+			return v.isLostPublication() && !v.message.persistent && v.crossedForgotten(v.atPublisher)
+		}},
+	{"tenth-of-queue", "A subscription that a backup lacks gets nonpersistent copies for only a tenth of a transmission queue",
+		func(v violation) bool {
+			return v.lostForLackOfRoom() && !v.message.persistent
+		}},
+	{"hold-off-child", "With the hold off, a forgotten child misses publications if the first neighbor heard had missed its join",
+		func(v violation) bool {
+			return v.isLostPublication() && v.crossedForgotten(func(l link) bool { return !l.hold && l.unaware })
+		}},
+	{"hold-off-member", "With the hold off, a restored member that is no topic host can publish before it knows a newer member",
+		func(v violation) bool {
+			return v.isLostPublication() && v.crossedForgotten(v.isToNewerMember)
+		}},
+	{"timeout-blocked", "After a recovery times out, a silent neighbor can miss publications if its transmission queue is blocked",
+		func(v violation) bool {
+			return v.lostForLackOfRoom() && v.skippedAfterTimeout()
+		}},
+	{"timeout-forgotten", "After a recovery times out, a forgotten neighbor misses publications until it reports", func(v violation) bool {
 		return v.isLostPublication() && v.crossedForgotten(link.timedOut)
 	}},
-	{"After a recovery times out, a held publication without a known sender or destination is dead-lettered", func(v violation) bool {
-		return v.strandedByTimeout()
-	}},
+	{"timeout-dead-letter", "After a recovery times out, a held publication without a known sender or destination is dead-lettered",
+		func(v violation) bool {
+			return v.strandedByTimeout()
+		}},
 
 	// Retained publications.
-	{"A local CLEAR TOPICSTR removes one queue manager's copy, while the others keep theirs", func(v violation) bool {
+	{"local-clear", "A local CLEAR TOPICSTR removes one queue manager's copy, while the others keep theirs", func(v violation) bool {
 		return v.retainsNothing() && v.clears().on(v.node).exist()
 	}},
-	{"After a local clear, a hub or topic host cannot replay the publication until a refresh restores it", func(v violation) bool {
-		if !v.retainsNothing() {
-			return false
-		}
-		relays := v.w.nodesWhere(func(n *node) bool { return n != v.message.sender })
-		needsReplay := v.sincePut(slices.Concat(stops, absences, []string{join, move, leaveHierarchy, toggleHost, moveTopic})...).exist()
-		return v.node != v.message.sender && v.clears().on(relays...).exist() && needsReplay
-	}},
-	{"A crash can lose the versions of the last second, so an older publication can stay or return", func(v violation) bool {
-		return v.is(wentBack) && v.crashedBeforeSaving(v.node) ||
-			v.is(outdated) && !v.message.persistent && v.crashedBeforeSaving(v.message.sender)
-	}},
-	{"A restore loses the versions and global clears since the backup, unless a neighbor replays them", func(v violation) bool {
-		return v.is(outdated) && v.sincePut(restore, recreate).on(v.message.sender).exist() ||
-			v.is(notCleared) && v.message.globalClears(v.period).where(func(d *disturbance) bool {
-				return v.w.between(d.period, v.period, []string{restore, recreate}).on(d.node).exist()
-			}).exist()
-	}},
-	{"A local clear forgets a version whose time is in the future, so an older publication can stay or return", func(v violation) bool {
-		keepsOlder := v.is(outdated, notCleared, notRetained) && !v.retainsNothing()
-		return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || keepsOlder && v.clearsOfFutureVersions().exist()
-	}},
-	{"A queue manager that joins later, or whose route is changing, can miss a global clear", func(v violation) bool {
+	{"local-clear-on-hub", "After a local clear, a hub or topic host cannot replay the publication until a refresh restores it",
+		func(v violation) bool {
+			if !v.retainsNothing() {
+				return false
+			}
+			relays := v.w.nodesWhere(func(n *node) bool { return n != v.message.sender })
+			needsReplay := v.sincePut(slices.Concat(stops, absences, []string{join, move, leaveHierarchy, toggleHost, moveTopic})...).exist()
+			return v.node != v.message.sender && v.clears().on(relays...).exist() && needsReplay
+		}},
+	{"versions-crash", "A crash can lose the versions of the last second, so an older publication can stay or return",
+		func(v violation) bool {
+			return v.is(wentBack) && v.crashedBeforeSaving(v.node) ||
+				v.is(outdated) && !v.message.persistent && v.crashedBeforeSaving(v.message.sender)
+		}},
+	{"versions-restore", "A restore loses the versions and global clears since the backup, unless a neighbor replays them",
+		func(v violation) bool {
+			return v.is(outdated) && v.sincePut(restore, recreate).on(v.message.sender).exist() ||
+				v.is(notCleared) && v.message.globalClears(v.period).where(func(d *disturbance) bool {
+					return v.w.between(d.period, v.period, []string{restore, recreate}).on(d.node).exist()
+				}).exist()
+		}},
+	{"future-version", "A local clear forgets a version whose time is in the future, so an older publication can stay or return",
+		func(v violation) bool {
+			keepsOlder := v.is(outdated, notCleared, notRetained) && !v.retainsNothing()
+			return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || keepsOlder && v.clearsOfFutureVersions().exist()
+		}},
+	{"missed-clear", "A queue manager that joins later, or whose route is changing, can miss a global clear", func(v violation) bool {
 		missed := func(d *disturbance) bool {
 			changes := slices.Concat(absences, []string{leaveHierarchy, refreshCluster, toggleHost, moveTopic, restore, recreate})
 			return v.w.between(d.period, d.period, changes).exist() || v.w.between(d.period, v.period, []string{join}).exist()
 		}
 		return v.is(notCleared) && v.message.kind == unwatched && v.message.globalClears(v.period).where(missed).exist()
 	}},
-	{"If a publication and a global clear cross, the clocks decide which one prevails", func(v violation) bool {
+	{"crossing-clear", "If a publication and a global clear cross, the clocks decide which one prevails", func(v violation) bool {
 		return v.is(notRetained, notCleared, outdated, wentBack) && v.closeToGlobalClear()
 	}},
-	{"A restored queue manager loses the publications that it retained after the backup", func(v violation) bool {
+	{"retained-restore", "A restored queue manager loses the publications that it retained after the backup", func(v violation) bool {
 		return v.is(notRetained) && v.node == v.message.sender && v.sincePut(restore, recreate).on(v.node).exist()
 	}},
 
 	// Order.
-	{"Later messages can overtake one that is dead-lettered and retried", func(v violation) bool {
+	{"retried-dead-letter", "Later messages can overtake one that is dead-lettered and retried", func(v violation) bool {
 		return v.is(overtaken) && v.message.deadLettered
 	}},
-	{"Publications that pass through different topic hosts can overtake each other", func(v violation) bool {
+	{"several-topic-hosts", "Publications that pass through different topic hosts can overtake each other", func(v violation) bool {
 		several := len(v.w.nodesWhere(func(n *node) bool { return n.topicHost })) > 1 ||
 			v.w.between(0, v.period, []string{toggleHost, moveTopic}).exist()
 		return v.is(overtaken) && v.message.isPublication() && v.w.shape.route == "TOPICHOST" && several
 	}},
-	{"A message can be overtaken while its cluster-sender changes to another transmission queue", func(v violation) bool {
-		return v.is(overtaken) && v.inTransit(switchXmitQueue).onRoute(v).exist()
-	}},
-	{"Messages for a member with several cluster-receivers can overtake each other", func(v violation) bool {
+	{"transmission-queue-switch", "A message can be overtaken while its cluster-sender changes to another transmission queue",
+		func(v violation) bool {
+			return v.is(overtaken) && v.inTransit(switchXmitQueue).onRoute(v).exist()
+		}},
+	{"several-receivers", "Messages for a member with several cluster-receivers can overtake each other", func(v violation) bool {
 		return v.is(overtaken) && v.inTransit(addReceiver).onRoute(v).exist()
 	}},
-	{"When a child moves, publications on the new route can overtake those on the old one", func(v violation) bool {
+	{"move-order", "When a child moves, publications on the new route can overtake those on the old one", func(v violation) bool {
 		return v.is(overtaken) && v.message.isPublication() && v.inTransit(move).separating(v).exist()
 	}},
 
 	// Dead letters. The operator retries them, and their messages are still owed.
-	{"A message is dead-lettered if its queue stays disabled, full or out of space", func(v violation) bool {
+	{"queue-unavailable", "A message is dead-lettered if its queue stays disabled, full or out of space", func(v violation) bool {
 		return v.isDeadLetter(mqi.MQRC_PUT_INHIBITED, mqi.MQRC_Q_FULL, mqi.MQRC_Q_SPACE_NOT_AVAILABLE,
 			mqi.MQRC_BACKOUT_THRESHOLD_REACHED) && v.inPeriod(blockages...).on(v.node).exist()
 	}},
-	{"A message is dead-lettered if a system queue on its route has been deleted", func(v violation) bool {
+	{"system-queue-deleted", "A message is dead-lettered if a system queue on its route has been deleted", func(v violation) bool {
 		return v.isDeadLetter(mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_UNKNOWN_XMIT_Q) && v.inPeriod(deleteSystemQueue).on(v.node).exist()
 	}},
-	{"Messages that are bound for a cluster member or cluster-receiver that has left are dead-lettered", func(v violation) bool {
-		return v.isDeadLetter(281) && v.inPeriod(leaveCluster, removeMember, addReceiver).exist()
-	}},
-	{"A child dead-letters later publications from a parent that it left without a confirmed move", func(v violation) bool {
-		return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) &&
-			(v.inPeriod(leaveHierarchy).on(v.node).exist() || v.w.unconfirmedSwitches(v.period).on(v.node).exist())
-	}},
-	{"A message is dead-lettered if the cluster does not know its queue manager at that time", func(v violation) bool {
+	{"bound-for-former-member", "Messages that are bound for a cluster member or cluster-receiver that has left are dead-lettered",
+		func(v violation) bool {
+			return v.isDeadLetter(281) && v.inPeriod(leaveCluster, removeMember, addReceiver).exist()
+		}},
+	{"former-parent", "A child dead-letters later publications from a parent that it left without a confirmed move",
+		func(v violation) bool {
+			return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) &&
+				(v.inPeriod(leaveHierarchy).on(v.node).exist() || v.w.unconfirmedSwitches(v.period).on(v.node).exist())
+		}},
+	{"unknown-member", "A message is dead-lettered if the cluster does not know its queue manager at that time", func(v violation) bool {
 		if v.isDeadLetter(mqi.MQRC_BACKOUT_THRESHOLD_REACHED) && v.node.member && v.inPeriod(recreate).on(v.node).exist() {
 			return true // a flow sends to a member that is not known yet
 		}
@@ -181,12 +203,13 @@ var excuses = []excuse{
 	}},
 
 	// Channels and aggregation.
-	{"A batch can stay in doubt if the other end is gone, or if one end was restored or re-created", func(v violation) bool {
+	{"in-doubt", "A batch can stay in doubt if the other end is gone, or if one end was restored or re-created", func(v violation) bool {
 		return v.is(inDoubt) && v.inPeriod(restore, recreate, addReceiver).exist()
 	}},
-	{"An aggregation can time out without replies that are queued, if the input node cannot get them", func(v violation) bool {
-		return v.is(replyIgnored) && v.inTransit(blockFlowInput).of("REPLY").unrepairedAt(v.message.sent).exist()
-	}},
+	{"replies-unread", "An aggregation can time out without replies that are queued, if the input node cannot get them",
+		func(v violation) bool {
+			return v.is(replyIgnored) && v.inTransit(blockFlowInput).of("REPLY").unrepairedAt(v.message.sent).exist()
+		}},
 }
 
 func TestExcusesAreTheExceptionsInTheManual(t *testing.T) {
@@ -194,21 +217,19 @@ func TestExcusesAreTheExceptionsInTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var exceptions []string // the first column of every table
-	for _, row := range regexp.MustCompile(`(?m)^\|([^|]*)\|`).FindAllStringSubmatch(string(page), -1) {
-		if cell := strings.TrimSpace(row[1]); cell != "Exception" && cell != "---" {
-			exceptions = append(exceptions, cell)
-		}
+	var exceptions []string
+	for _, mark := range regexp.MustCompile(`<!-- exception: (\S+) -->`).FindAllStringSubmatch(string(page), -1) {
+		exceptions = append(exceptions, mark[1])
 	}
 	for _, e := range excuses {
-		i := slices.Index(exceptions, e.quote)
+		i := slices.Index(exceptions, e.anchor)
 		if i < 0 {
-			t.Errorf("docs/guarantees.md has no row for the excuse %q", e.quote)
+			t.Errorf("docs/guarantees.md has no exception %q: %s", e.anchor, e.quote)
 			continue
 		}
 		exceptions = slices.Delete(exceptions, i, i+1)
 	}
 	for _, exception := range exceptions {
-		t.Errorf("no excuse matches the row %q of docs/guarantees.md", exception)
+		t.Errorf("no excuse matches the exception %q of docs/guarantees.md", exception)
 	}
 }
