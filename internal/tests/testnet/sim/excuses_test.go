@@ -123,7 +123,8 @@ var excuses = []excuse{
 				return false
 			}
 			relays := v.w.nodesWhere(func(n *node) bool { return n != v.message.sender })
-			needsReplay := v.sincePut(slices.Concat(stops, absences, []string{join, move, leaveHierarchy, toggleHost, moveTopic})...).exist()
+			changes := slices.Concat(stops, absences, []string{join, move, leaveHierarchy, toggleHost, moveTopic})
+			needsReplay := v.sincePut(changes...).exist()
 			return v.node != v.message.sender && v.clears().on(relays...).exist() && needsReplay
 		}},
 	{"versions-crash", "A crash can lose the versions of the last second, so an older publication can stay or return",
