@@ -204,8 +204,9 @@ func TestRecreatedChildSaysThatPublicationsStayLocal(t *testing.T) {
 		listen(parent)
 		parent.Stop()
 		child.Export()()
-		child.wantExplained("topic=N/QM1", "parent QM1 is STARTING", "publications stay with this queue manager", "wait until DISPLAY PUBSUB")
+		// The script may name the parent before it defines the transmission queue, so the status can be ERROR until the next attempt.
 		child.WaitTop("Hierarchy STARTING", "publications stay with this queue manager")
+		child.wantExplained("topic=N/QM1", "parent QM1 is STARTING", "publications stay with this queue manager", "wait until DISPLAY PUBSUB")
 	})
 }
 
