@@ -221,11 +221,11 @@ func TestScriptsMustFitInTheMemoryBudget(t *testing.T) {
 	t.Parallel()
 	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Env: []string{"GOMEMLIMIT=100MiB"}}), t}
 	comments := func(megabytes int) string { return strings.Repeat("*"+strings.Repeat(" ", 998)+"\n", 1000*megabytes) }
-	if _, err := s.tryDeploy(comments(12) + chainOfNodes(2)); err == nil || !strings.Contains(err.Error(), "memory budget of 100 MiB") {
+	if _, err := s.tryDeploy(comments(24) + chainOfNodes(2)); err == nil || !strings.Contains(err.Error(), "memory budget of 100 MiB") {
 		t.Fatal(err)
 	}
 	for range 2 { // each returns its room
-		s.deploy(comments(6)+chainOfNodes(2), false)
+		s.deploy(comments(12)+chainOfNodes(2), false)
 	}
 }
 
