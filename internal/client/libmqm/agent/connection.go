@@ -31,11 +31,8 @@ type connection struct {
 	callbacks
 }
 
-// firstObject is the first object handle of a connection. Handles are opaque, but some tests of applications expect IBM's.
-const firstObject = 101
-
 func newConnection(a *agent) *connection {
-	c := &connection{agent: a, objects: map[int32]*object{}, lastObject: firstObject - 1}
+	c := &connection{agent: a, objects: map[int32]*object{}}
 	c.gate.changed.L = &c.gate.mu
 	return c
 }

@@ -18,7 +18,7 @@ import (
 // The handles that FuzzRequests starts with.
 const (
 	testHconn       = 1<<generationShift | 1
-	testHobj        = firstObject
+	testHobj        = 1
 	testHmsg  int64 = 1<<48 + 1
 )
 
