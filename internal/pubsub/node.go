@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -395,8 +396,28 @@ func (k *kids) len() int {
 // sorted returns the children by name.
 func (k *kids) sorted(m *nodes) []*Node {
 	invariants.Work(k.len())
-	all := make([]*Node, 0, k.len())
-	k.each(m, func(n *Node) bool { all = append(all, n); return true })
-	slices.SortFunc(all, func(a, b *Node) int { return bytes.Compare(m.name(a), m.name(b)) })
-	return all
+	all := make([]sortedNode, 0, k.len())
+	k.each(m, func(n *Node) bool {
+		var start [8]byte
+		copy(start[:], m.name(n))
+		all = append(all, sortedNode{binary.BigEndian.Uint64(start[:]), n.self})
+		return true
+	})
+	slices.SortFunc(all, func(a, b sortedNode) int {
+		if a.start != b.start {
+			return cmp.Compare(a.start, b.start)
+		}
+		return bytes.Compare(m.name(m.at(a.node)), m.name(m.at(b.node)))
+	})
+	sorted := make([]*Node, len(all))
+	for i, n := range all {
+		sorted[i] = m.at(n.node)
+	}
+	return sorted
+}
+
+// sortedNode has the first bytes of a node's name, which decide most comparisons without reading the node.
+type sortedNode struct {
+	start uint64
+	node  uint32
 }

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"container/heap"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
@@ -228,6 +229,7 @@ func (t *Tree) RetainedForSub(f *Filter, p Page) ([]RetainedAt, Page) {
 }
 
 func (t *Tree) retainedPage(f *Filter, p Page, blocks bool) ([]RetainedAt, Page) {
+	const fewRetained = 64 // a page with more is likely to fill
 	now := t.clk.Now().UnixNano()
 	var out []RetainedAt
 	t.mu.RLock()
@@ -235,6 +237,9 @@ func (t *Tree) retainedPage(f *Filter, p Page, blocks bool) ([]RetainedAt, Page)
 	p = t.walk(f, p, func(n *Node, _, _ int) (int, bool) {
 		if !t.mem.hasRetained(n, now) || (blocks && f.wild && t.mem.blockDepth(n) > f.lits) {
 			return 0, false
+		}
+		if len(out) == fewRetained {
+			out = slices.Grow(out, max(0, p.rows()-len(out)))
 		}
 		out = append(out, t.mem.retainedAt(n, t.mem.topic(n)))
 		return 1, false
