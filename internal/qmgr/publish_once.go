@@ -28,7 +28,10 @@ type put1Message struct {
 }
 
 // Put1HandsOff reports whether Put1By has fast paths for topics. In a group, puts are batched instead.
-func (c *Conn) Put1HandsOff() bool { return !c.m.opt.NoFastPaths && c.m.opt.Sharing == nil }
+func (c *Conn) Put1HandsOff() bool { return c.m.opt.localFastPaths() }
+
+// localFastPaths reports whether the fast paths apply that a member of a queue-sharing group cannot take.
+func (o *Options) localFastPaths() bool { return !o.NoFastPaths && o.Sharing == nil }
 
 // newHandle returns the memory for an open.
 func (c *Conn) newHandle(op string, od *mqi.OD) *handle {

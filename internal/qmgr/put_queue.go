@@ -108,7 +108,7 @@ func (p *putting) storeCopies() bool {
 	case p.persistent():
 		return len(p.body) > store.MaxKept && q.cfg.Load().deftype != "TEMPDYN"
 	}
-	return p.c.m.opt.Sharing == nil && !p.c.m.opt.NoFastPaths
+	return p.c.m.opt.localFastPaths()
 }
 
 // queueResult also advances the handle in logical order.

@@ -20,7 +20,7 @@ var putUnits = sync.Pool{New: func() any { return new(putUnit) }}
 
 // newUnit returns an empty unit of work, which lasts until the put's release.
 func (p *putting) newUnit() *uow {
-	if m := p.c.m; p.c.dry != nil || m.opt.NoFastPaths || m.opt.Sharing != nil {
+	if p.c.dry != nil || !p.c.m.opt.localFastPaths() {
 		return &uow{dry: p.c.dry}
 	}
 	u := putUnits.Get().(*putUnit)

@@ -7,7 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
-// treeLimits ties the topic tree to the process's memory (docs/topics.md).
+// treeLimits ties the topic tree to the process's memory (docs/topic-tree.md).
 func (subs *Subscriptions) treeLimits() pubsub.Limits {
 	return pubsub.Limits{Bound: min(membudget.Limit(), membudget.Hard()) / 4, Hard: membudget.Hard(), Live: membudget.Live,
 		Collect: debug.FreeOSMemory, Warn: subs.warnOfTree}

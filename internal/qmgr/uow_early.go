@@ -16,7 +16,7 @@ func (subs *Subscriptions) storeEarly(u *uow) {
 		return
 	}
 	m, puts := subs.m, u.puts[u.stored:]
-	u.storesLate = m.opt.NoFastPaths || m.opt.Sharing != nil || u.tx.Persistent() || u.tx.Len() != len(puts) ||
+	u.storesLate = !m.opt.localFastPaths() || u.tx.Persistent() || u.tx.Len() != len(puts) ||
 		slices.ContainsFunc(puts, func(p putRef) bool { return p.q.savesNonpersistent() })
 	if u.storesLate {
 		return
