@@ -143,10 +143,11 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 	for _, u := range units {
 		frame.Messages, bytes, persistent = append(frame.Messages, u.messages...), bytes+u.bytes, persistent || u.persistent
 	}
+	limit := direct.Limit(l.sender.member.CommitTime(), len(frame.Messages), bytes)
 	answer, err, began := direct.Busy, error(nil), time.Time{}
 	for attempt := 0; attempt < direct.Attempts && answer == direct.Busy && err == nil; attempt++ {
 		began = l.now()
-		answer, err = l.exchange(&frame, bytes)
+		answer, err = l.exchange(&frame, bytes, limit)
 	}
 	if err != nil {
 		out.Cut()
@@ -161,14 +162,13 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 	if answer != direct.Delivered {
 		return notSent, false
 	}
-	took, limit := l.now().Sub(began), direct.Limit(l.sender.member.CommitTime(), len(frame.Messages), bytes)
+	took := l.now().Sub(began)
 	l.locked(func() { healthy = l.health.Delivered(took, limit) })
 	return delivered, healthy
 }
 
 // exchange sends a frame and reads its answer. It closes the connection if there is none in time.
-func (l *link) exchange(frame *direct.Frame, bytes int) (direct.Answer, error) {
-	limit := direct.Limit(l.sender.member.CommitTime(), len(frame.Messages), bytes)
+func (l *link) exchange(frame *direct.Frame, bytes int, limit time.Duration) (direct.Answer, error) {
 	frame.Hold = limit / 2
 	data := frame.Append(slices.Grow(l.buffer[:0], bytes))
 	if cap(data) <= keptBuffer {
@@ -227,6 +227,6 @@ func (l *link) probe(ctx context.Context) bool {
 		}
 		l.conn, l.run, l.stopWatch = conn, out.Run, context.AfterFunc(ctx, func() { conn.Close() })
 	}
-	answer, err := l.exchange(&direct.Frame{Header: out.Header}, 0)
+	answer, err := l.exchange(&direct.Frame{Header: out.Header}, 0, direct.Limit(l.sender.member.CommitTime(), 0, 0))
 	return err == nil && (answer == direct.Delivered || answer == direct.Busy)
 }
