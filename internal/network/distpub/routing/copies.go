@@ -62,29 +62,35 @@ func (v *View) Preview(live Live, p Publication, interested []pubsub.Peer, now t
 // chooseEpoch sets the epoch whose routes the publication takes.
 func (r *route) chooseEpoch(clustered bool, now time.Time) {
 	h := &r.p.Header
-	if !r.keepsEpoch() {
+	switch {
+	case !r.sharesEpoch():
 		h.Epoch = r.State.Epoch
+	case r.p.From.Cluster != "" && h.Relay && h.Epoch == 0:
+		// The member has heard of no epoch. It may be new, or its publication may have waited since before a move.
+		h.Epoch = min(r.State.Epoch, r.beforePut(now))
 	}
 	if r.p.Replay {
 		h.At, h.Entry = 0, hierarchy.Entry{}
 	}
 	if clustered && h.At == 0 && r.OlderMembers { // they share no epochs, so the put time takes their place
-		published := cmp.Or(r.p.Published, hierarchy.Epoch(now.UnixMilli()))
-		h.At = max(h.Epoch, published-1) // before a change in the same millisecond
+		h.At = max(h.Epoch, r.beforePut(now))
 	}
 }
 
-// keepsEpoch reports whether the publication has arrived with an epoch that is valid here.
-func (r *route) keepsEpoch() bool {
+// beforePut returns the put time as an epoch, before any change in the same millisecond.
+func (r *route) beforePut(now time.Time) hierarchy.Epoch {
+	return cmp.Or(r.p.Published, hierarchy.Epoch(now.UnixMilli())) - 1
+}
+
+// sharesEpoch reports whether the publication has arrived from a queue manager whose epochs are valid here.
+func (r *route) sharesEpoch() bool {
 	switch {
 	case r.p.From == proxysub.Local, r.p.Replay:
 		return false
 	case r.p.From.Cluster == "":
 		return true
 	}
-	h := &r.p.Header
-	fromNewMember := h.Relay && h.Epoch == 0 // it has not heard the cluster's epoch yet
-	return h.At == 0 && !r.OlderMembers && !fromNewMember
+	return r.p.Header.At == 0 && !r.OlderMembers
 }
 
 // add adds a copy with some flags, unless its queue manager is the sender or has one.

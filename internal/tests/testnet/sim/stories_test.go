@@ -21,13 +21,19 @@ func (s shape) beside(bystanders ...bystander) shape {
 	return s
 }
 
+func (s shape) throughTopicHosts() shape {
+	s.route = "TOPICHOST"
+	return s
+}
+
 var (
 	parentAndChild = network(nodeShape{}, nodeShape{})
 	twoChildren    = network(nodeShape{}, nodeShape{}, nodeShape{})
 	newcomer       = network(nodeShape{}, nodeShape{}, nodeShape{late: true})
 	skewedMembers  = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true, skew: 2 * time.Minute},
 		nodeShape{member: true}, nodeShape{skew: time.Minute})
-	repositories = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true})
+	repositories   = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true})
+	routedNewcomer = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true}, nodeShape{late: true}).throughTopicHosts()
 )
 
 // put sends one message, and gives it time to arrive.
@@ -62,6 +68,15 @@ var stories = []struct {
 		w.nodes[2].undergo(join, 0)
 		b.put(burst{kind: published, persistent: true})
 		a.insist("START CHANNEL(A.B)")
+	}},
+	{"a first child joins and moves while a member is cut off from its topic host", routedNewcomer, func(w *world, a, b *node) {
+		defer b.operator().part(cut, a).end()
+		defer w.cut(a, b)()
+		defer w.cut(b, a)()
+		w.nodes[2].undergo(join, 0)
+		b.put(burst{kind: published, persistent: true})
+		w.nodes[2].undergo(move, 0)
+		time.Sleep(time.Minute)
 	}},
 	{"join-retained", newcomer, func(w *world, _, b *node) {
 		b.put(burst{kind: retained, persistent: true})
