@@ -136,18 +136,11 @@ func (v *volatile) takePut(t *Tx, o *op) (stagedPut, error) {
 }
 
 func (v *volatile) take(t *Tx, q QID, head, body []byte) (stagedPut, error) {
-	r := stagedPut{vrec: vrec{head, body}}
-	v.mu.Lock()
-	switch {
-	case v.spill == nil || v.mem+r.size() <= v.limit:
-		v.mem += r.size()
-	case v.prepareBuffer(len(head) + len(body)):
-		r = stagedPut{at: v.spill.addToBuffer(head, body), spilled: true}
-	default:
+	r, kept, ok := v.takeMemory(q, head, body)
+	if !ok {
+		v.mu.Lock()
 		return v.spillAndUnlock(t, v.keptQueues[q], head, body)
 	}
-	kept := v.keptQueues[q]
-	v.mu.Unlock()
 	if !kept {
 		return r, nil
 	}
@@ -158,6 +151,22 @@ func (v *volatile) take(t *Tx, q QID, head, body []byte) (stagedPut, error) {
 	}
 	r.promised = uint32(cost.Stop)
 	return r, nil
+}
+
+// takeMemory takes room within the memory limit, or else in the spill buffer. kept says whether a stop saves the queue.
+func (v *volatile) takeMemory(q QID, head, body []byte) (r stagedPut, kept, ok bool) {
+	r = stagedPut{vrec: vrec{head, body}}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case v.spill == nil || v.mem+r.size() <= v.limit:
+		v.mem += r.size()
+	case v.prepareBuffer(len(head) + len(body)):
+		r = stagedPut{at: v.spill.addToBuffer(head, body), spilled: true}
+	default:
+		return stagedPut{}, false, false
+	}
+	return r, v.keptQueues[q], true
 }
 
 // spillAndUnlock writes a message to the spill file. It releases v.mu before it uses the disk. t may be nil.
