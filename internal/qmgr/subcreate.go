@@ -81,6 +81,8 @@ func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (
 		return nil, subError(d.Name, rc, ErrNotPropagated)
 	}
 	if !opt.newOnly && !cfgOf(s).reqOnly && s.Type != pubsub.SubProxy { // see Distributor.ProxiesAdded
+		// A stop does not wait for a command. It would save copies that were stored early, if their queue has become NPMCLASS(HIGH).
+		work.storesLate = work.storesLate || opt.by == nil
 		if _, rc := subs.sendRetained(work, s, upTo); rc != 0 {
 			return nil, subError(d.Name, rc, ErrRetainedUnsent)
 		}
