@@ -136,10 +136,15 @@ func (m *Manager) commitShared(u *uow) error {
 		completed := make(chan struct{})
 		pending.Completed = completed
 		m.wg.Go(func() {
-			defer close(completed)
-			if outcome := pending.Wait(); !errors.Is(outcome, backend.ErrUnknown) {
+			switch outcome := pending.Wait(); {
+			case !errors.Is(outcome, backend.ErrUnknown):
 				finish(outcome)
+			case b != nil:
+				m.opt.Log.Warn().Msg("the outcome of a shared unit of work is unknown; its local part is resolved at the next start. " +
+					"If it moved intra-group messages, later ones wait until then")
+				return
 			}
+			close(completed)
 		})
 		return err
 	}

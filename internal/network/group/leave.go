@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/group/igq"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -75,6 +76,11 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 	if !evicted() {
 		if err := cmp.Or(s.DeleteDelivered(), s.checkLeave()); err != nil && !force {
 			return err
+		}
+		// The group would dead-letter a late copy of a message that this member has delivered.
+		err := igq.SettleFrames(s.manager, s.Member)
+		if err != nil && !force {
+			return fmt.Errorf("%w; try again", err)
 		}
 		s.disconnect()
 		if err := s.evictSelf(ctx); err != nil {

@@ -190,7 +190,10 @@ func (s *Service) disconnect() {
 	// If the group does not answer in time, the receipts stay for the next start.
 	deleted := sharing.NewSignal()
 	s.wg.Go(func() {
-		igq.SettleFrames(s.manager, s.Member)
+		err := igq.SettleFrames(s.manager, s.Member)
+		if err != nil {
+			s.log.Warn().Msgf("%v; before you go back to 0.7.0 or earlier, start this member and stop it again", err)
+		}
 		_ = s.DeleteDelivered()
 		deleted.Raise()
 	})

@@ -164,7 +164,8 @@ var (
 type Pending struct {
 	// Wait returns the outcome once it is known, or ErrUnknown if the member stops first.
 	Wait func() error
-	// Completed is set for the caller of MQCMIT. It is closed once the queue manager has applied the outcome.
+	// Completed is set for the caller of MQCMIT. It is closed once the queue manager has applied the outcome,
+	// and never if prepared local work must wait for the next start.
 	Completed <-chan struct{}
 }
 

@@ -3,6 +3,7 @@ package direct
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 )
@@ -84,13 +85,13 @@ func TestRestGrowsWhileALinkKeepsFailing(t *testing.T) {
 	var h Health
 	now := time.Unix(1, 0)
 	for range 10 {
-		h.Recovered()
+		h.Probed(Delivered)
 		h.Failed()
 	}
 	if h.Usable(now) || h.Rest() != maxRest {
 		t.Fatalf("after ten failures: %+v", h)
 	}
-	h.Recovered()
+	h.Probed(Delivered)
 	if h.Bypassed(now, 0); h.Usable(now) || !h.Usable(now.Add(minLimit)) {
 		t.Fatalf("after a unit through etcd: %+v", h)
 	}
@@ -152,4 +153,30 @@ func FuzzParseLabel(f *testing.F) {
 			t.Errorf("%+v is read back as %+v", label, again)
 		}
 	})
+}
+
+func TestALastingBacklogHoldsSendersLessAndLessOften(t *testing.T) {
+	var h Health
+	probesUntilUp := func() (n int) {
+		for ; !h.Up(); n++ {
+			h.Probed(Busy)
+		}
+		h.StayedBusy()
+		h.Failed()
+		return n
+	}
+	var got []int
+	for range 16 {
+		got = append(got, probesUntilUp())
+	}
+	if want := []int{1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 3, 5, 9, 17, 33, 65}; !slices.Equal(got, want) || probesUntilUp() != 65 {
+		t.Errorf("the link came up after %v probes, want %v", got, want)
+	}
+	if h.Probed(Delivered); !h.Up() {
+		t.Error("a target without a backlog must get frames at once")
+	}
+	h.Delivered(time.Millisecond, minLimit)
+	if h.Failed(); probesUntilUp() != 1 {
+		t.Error("a delivery must end the back-off")
+	}
 }

@@ -18,6 +18,11 @@ const (
 	Attempts = 4
 	// maxSlow is how many answers in a row may take over half their limit.
 	maxSlow = 8
+	// maxSkipped is how many probes in a row may find the target busy before a frame tries to wait for its backlog again.
+	maxSkipped = 64
+
+	// SampleAge is how old the estimate of the commit time may be while frames are not quick.
+	SampleAge = time.Second
 )
 
 // CommitTime updates the estimate of etcd's commit time with a sample. The estimate rises slowly, because a sample may span an outage.
@@ -37,12 +42,17 @@ func Limit(commitTime time.Duration, messages, bytes int) time.Duration {
 	return min(max(limitCommits*commitTime, minLimit)*time.Duration(commits), maxLimit)
 }
 
+// Quick reports whether a frame was in good time for any commit time.
+func Quick(took time.Duration) bool { return took <= minLimit/2 }
+
 // Health decides whether a sender uses its link to a target. A new link is down.
 type Health struct {
 	up          bool
 	slow        int // answers in a row
 	pausedUntil time.Time
 	rest        time.Duration
+	toSkip      int // Busy answers to probes that do not bring the link up
+	skipped     int // of those
 }
 
 // Up is false from a failure until a probe has succeeded.
@@ -62,15 +72,32 @@ func (h *Health) Failed() { h.up, h.rest = false, min(max(2*h.rest, minRest), ma
 // would, although it answers within the limit.
 func (h *Health) Delivered(took, limit time.Duration) (well bool) {
 	if took <= limit/2 {
-		h.slow, h.rest = 0, 0
+		h.slow, h.rest, h.toSkip = 0, 0, 0
 		return true
 	}
 	h.slow = min(h.slow+1, maxSlow)
 	return h.slow < maxSlow
 }
 
-// Recovered brings the link up after a probe.
-func (h *Health) Recovered() { h.up = true }
+// StayedBusy notes a frame that got Busy at each attempt. If holding this sender's callers back does not end the backlog, other
+// senders cause it, so that is tried less and less often.
+func (h *Health) StayedBusy() {
+	if h.rest == maxRest {
+		h.toSkip, h.skipped = min(max(2*h.toSkip, 1), maxSkipped), 0
+	}
+}
+
+// Probed brings the link up after a probe, or lengthens its rest. A probe without an answer counts as Refused.
+func (h *Health) Probed(answer Answer) {
+	switch {
+	case answer == Busy && h.skipped < h.toSkip:
+		h.skipped++
+	case answer == Busy, answer == Delivered:
+		h.up = true
+	default:
+		h.Failed()
+	}
+}
 
 // Bypassed pauses the link after a unit that can only go through etcd. A frame would have to wait until that unit is delivered,
 // which takes longer than following it.

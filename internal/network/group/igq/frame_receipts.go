@@ -2,6 +2,7 @@ package igq
 
 import (
 	"context"
+	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
@@ -21,23 +22,22 @@ func LoadFrameReceipts(m *qmgr.Manager, member *sharing.Member) error {
 }
 
 // SettleFrames is called after the agent has stopped. It stores the receipts that were only in memory, and deletes all receipts
-// once no copy of their frames can arrive.
-func SettleFrames(m *qmgr.Manager, member *sharing.Member) {
+// once no copy of their frames can arrive. It fails if one still can.
+func SettleFrames(m *qmgr.Manager, member *sharing.Member) error {
 	var entries []qmgr.StateEntry
 	for sender, r := range member.FrameReceiptsAtStop() {
 		entries = append(entries, qmgr.StateEntry{Table: store.TableMeta, Key: []byte(framePrefix + sender), Value: []byte(r.String())})
 	}
 	if len(entries) == 0 {
-		return
+		return nil
 	}
 	_ = m.SubmitState(entries...).Wait(context.Background()) // otherwise the stop counts as a failure
 	if !member.SettleFrames() {
-		m.Log().Warn().Msg("a direct delivery may be in doubt, because the group did not answer; " +
-			"before you go back to 0.7.0 or earlier, start this member and stop it again")
-		return
+		return errors.New("a direct delivery may be in doubt, because the group did not answer")
 	}
 	for i := range entries {
 		entries[i].Value = nil
 	}
 	_ = m.SubmitState(entries...).Wait(context.Background()) // otherwise the next stop does it
+	return nil
 }

@@ -144,9 +144,8 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 		frame.Messages, bytes, persistent = append(frame.Messages, u.messages...), bytes+u.bytes, persistent || u.persistent
 	}
 	limit := direct.Limit(l.sender.member.CommitTime(), len(frame.Messages), bytes)
-	answer, err, began := direct.Busy, error(nil), time.Time{}
+	answer, err, began := direct.Busy, error(nil), l.now()
 	for attempt := 0; attempt < direct.Attempts && answer == direct.Busy && err == nil; attempt++ {
-		began = l.now()
 		answer, err = l.exchange(&frame, bytes, limit)
 	}
 	if err != nil {
@@ -159,10 +158,16 @@ func (l *link) deliver(units []*unit) (result outcome, healthy bool) {
 		return inDoubt, false
 	}
 	out.End()
+	if answer == direct.Busy {
+		l.locked(l.health.StayedBusy)
+	}
 	if answer != direct.Delivered {
 		return notSent, false
 	}
 	took := l.now().Sub(began)
+	if !direct.Quick(took) {
+		l.sender.member.RefreshCommitTime()
+	}
 	l.locked(func() { healthy = l.health.Delivered(took, limit) })
 	return delivered, healthy
 }
@@ -202,31 +207,30 @@ func (l *link) restore() {
 			l.failed.Wait(ctx, time.Hour)
 			continue
 		}
-		well := sharing.Sleep(ctx, health.Rest()) && l.probe(ctx)
-		l.locked(func() {
-			if well {
-				l.health.Recovered()
-			} else {
-				l.health.Failed()
-			}
-		})
+		if sharing.Sleep(ctx, health.Rest()) {
+			answer := l.probe(ctx)
+			l.locked(func() { l.health.Probed(answer) })
+		}
 	}
 }
 
-func (l *link) probe(ctx context.Context) bool {
+func (l *link) probe(ctx context.Context) direct.Answer {
 	out := l.sender.member.BeginFrame(l.counters.member)
 	if out == nil {
-		return false
+		return direct.Refused
 	}
 	out.End() // a probe delivers nothing
 	if out.Run != l.run {
 		l.disconnect()
 		conn, err := l.sender.network.DialLink(ctx, out.Address)
 		if err != nil {
-			return false
+			return direct.Refused
 		}
 		l.conn, l.run, l.stopWatch = conn, out.Run, context.AfterFunc(ctx, func() { conn.Close() })
 	}
 	answer, err := l.exchange(&direct.Frame{Header: out.Header}, 0, direct.Limit(l.sender.member.CommitTime(), 0, 0))
-	return err == nil && (answer == direct.Delivered || answer == direct.Busy)
+	if err != nil {
+		return direct.Refused
+	}
+	return answer
 }

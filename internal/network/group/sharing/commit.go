@@ -36,8 +36,8 @@ func (m *Member) commit(u backend.Unit, label string, fence int64) error {
 	case !m.filledByDelivered(u.Puts):
 	case label == "":
 		m.SettleDeliveries()
-	default: // this member would answer only after the copy is stored
-		_ = m.DeleteDelivered() // after a failure, the commit finds the queue full
+	default: // this member would answer only after the copy is stored, and the caller may be its agent, inside a delivery
+		_ = m.deleteDeliveredSoFar() // after a failure, the commit finds the queue full
 	}
 	r, err := m.removals(u.Gets)
 	if err != nil {

@@ -82,6 +82,10 @@ func (m *Member) DeleteDelivered() error {
 	if m.locked(func() { delivering = m.delivering }); delivering != nil {
 		<-delivering
 	}
+	return m.deleteDeliveredSoFar()
+}
+
+func (m *Member) deleteDeliveredSoFar() error {
 	if err := m.Available(); err != nil { // the view may not be loaded
 		return err
 	}

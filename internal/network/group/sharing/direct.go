@@ -20,6 +20,7 @@ const directSetting = "direct" // in the table meta
 type outbound struct {
 	lastWrite  int64 // revision of the lane's last transaction
 	commitTime time.Duration
+	refreshed  time.Time         // when commitTime last got a sample, or one was asked for
 	unawaited  []*request        // undecided, although their callers have moved on
 	sending    map[string]Signal // by target; closed when the frame has its answer or its copies
 }
@@ -69,6 +70,16 @@ func (m *Member) CommitTime() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.commitTime
+}
+
+// RefreshCommitTime causes an empty transaction if the estimate is old, because frames cause none. It does not wait.
+func (m *Member) RefreshCommitTime() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.since(m.refreshed) > direct.SampleAge {
+		m.refreshed = m.now()
+		m.queueEmptyRequest()
+	}
 }
 
 // Outgoing is the one frame that a member may have on its way to a target.

@@ -218,7 +218,7 @@ func (l *lane) run(b *batch) {
 	l.took = l.answered.Sub(sent)
 	l.locked(func() {
 		l.stats.Proposals++
-		l.commitTime = direct.CommitTime(l.commitTime, l.took)
+		l.commitTime, l.refreshed = direct.CommitTime(l.commitTime, l.took), l.answered
 		l.callers = len(b.requests) + len(l.waiting)
 	})
 	if resp.Succeeded {

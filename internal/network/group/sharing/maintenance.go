@@ -66,13 +66,14 @@ func (j *maintenance) run(ctx context.Context, c *clientv3.Client) error {
 
 // touch causes a write, because etcd counts freed pages only after further writes.
 // It must not wait: a full store refuses the write until maintenance has freed space.
-func (j *maintenance) touch() {
-	j.locked(func() {
-		if len(j.waiting) == 0 && !j.space.Alarm {
-			j.waiting = append(j.waiting, &request{done: make(Signal)})
-		}
-	})
-	j.wakeLane.Raise()
+func (j *maintenance) touch() { j.locked(j.queueEmptyRequest) }
+
+// queueEmptyRequest causes a transaction, unless one is due or the store is full. The lock is held.
+func (m *Member) queueEmptyRequest() {
+	if len(m.waiting) == 0 && !m.space.Alarm {
+		m.waiting = append(m.waiting, &request{done: make(Signal)})
+	}
+	m.wakeLane.Raise()
 }
 
 // compactionDue shortens the history as the store fills, but keeps enough of it for a member to load its view.

@@ -25,6 +25,7 @@ type Conn struct {
 	Cut      atomic.Int32 // nothing passes
 	Flaky    atomic.Int32 // some requests and replies are lost, some requests are applied late, and watches end
 	WatchLag atomic.Int64 // a time.Duration
+	Delay    atomic.Int64 // a time.Duration that is added to each request
 
 	server   *Server
 	latency  time.Duration
@@ -84,7 +85,7 @@ func call[T any](ctx context.Context, c *Conn, work time.Duration, request func(
 	if !c.travel(ctx, c.latency) {
 		return nil, ctx.Err()
 	}
-	time.Sleep(work)
+	time.Sleep(work + time.Duration(c.Delay.Load()))
 	switch c.nextFate() {
 	case answered:
 		resp, err := apply()

@@ -106,6 +106,25 @@ var directStories = map[string]func(directRoute){
 		extra.Store(0)
 		r.awaitLink()
 	},
+	"sluggish target after a slow etcd": func(r directRoute) {
+		r.from.conn.Load().Delay.Store(int64(100 * time.Millisecond))
+		for range 60 {
+			r.from.putWithLocalWork(r.to)
+		}
+		time.Sleep(2 * time.Second)
+		r.awaitLink()
+		r.from.conn.Load().Delay.Store(0)
+		r.to.process.Load().disk.extraSyncTime.Store(int64(8 * etcdPut))
+		slow := 0
+		for range 300 {
+			if r.put(keptQueue, 0) > etcdPut {
+				slow++
+			}
+		}
+		if slow > 40 {
+			r.Errorf("%d of 300 puts waited for the target", slow)
+		}
+	},
 	"by turns": func(r directRoute) {
 		for range 20 {
 			r.from.putWithLocalWork(r.to)
