@@ -54,6 +54,7 @@ type Survey struct {
 	Exact bool        `json:"exact"` // false if the tree changed while it was counted
 	Total BranchRow   `json:"total"` // Match does not affect it
 	Rows  []BranchRow `json:"rows"`
+	Form  string      `json:"-"` // of the longest topic strings in the whole branch
 }
 
 type surveyor struct {
@@ -113,6 +114,7 @@ func (t *Tree) survey(ctx context.Context, q SurveyQuery, keep int) *Survey {
 		result.Rows = append(result.Rows, s.row(c))
 	}
 	result.Total = s.row(total)
+	result.Form = result.Total.Pattern
 	result.Total.Topic, result.Total.Branches, result.Total.Pattern = q.Topic, 1, q.Prefix()+"#"
 	return result
 }
@@ -221,6 +223,24 @@ func (s *surveyor) row(t *tally) BranchRow {
 		}
 	}
 	return r
+}
+
+// RetainedShares counts the retained publications that a clear with a filter would remove, by the application that added their topic.
+func (t *Tree) RetainedShares(ctx context.Context, f *Filter) (byApplication map[string]int64, bytes int64) {
+	byApplication = map[string]int64{}
+	for p := (Page{}); !p.Done() && ctx.Err() == nil; {
+		now := t.clk.Now().UnixNano()
+		t.mu.RLock()
+		p = t.walk(f, p, func(n *Node, _, _ int) (int, bool) {
+			if t.mem.hasRetained(n, now) {
+				byApplication[t.origins.adders.at(t.origins.at(n.origin).adder).name]++
+				bytes += int64(n.detail)
+			}
+			return 0, false
+		})
+		t.mu.RUnlock()
+	}
+	return byApplication, bytes
 }
 
 // UnusedCount is the number of unused topics.

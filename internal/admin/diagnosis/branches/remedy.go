@@ -30,11 +30,16 @@ type planner struct {
 	m      *qmgr.Manager
 	branch pubsub.BranchID
 	total  *pubsub.BranchRow
-	where  string
+	form   string // see pubsub.Survey
 }
 
-func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, total *pubsub.BranchRow) []Remedy {
-	p := planner{m, branch, total, fmt.Sprintf("'%s' on %s", shorten(total.Pattern, 200), m.Name())}
+func (p *planner) where(pattern string) string {
+	return fmt.Sprintf("'%s' on %s", shorten(pattern, 200), p.m.Name())
+}
+
+func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, survey *pubsub.Survey) []Remedy {
+	total := &survey.Total
+	p := planner{m, branch, total, survey.Form}
 	if branch.Root {
 		if total.KeptBy == pubsub.KeptByTreeLife {
 			return []Remedy{p.shortenTreeLife(), {Effect: "Choose a branch to see the remedies for topics that are in use."}}
@@ -43,7 +48,7 @@ func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, tota
 	}
 	list := []Remedy{p.main(ctx)}
 	if total.Retained > 0 && total.KeptBy != pubsub.KeptByRetained {
-		list = append(list, p.clear())
+		list = append(list, p.clear(ctx))
 	}
 	return list
 }
@@ -51,7 +56,7 @@ func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, tota
 func (p *planner) main(ctx context.Context) Remedy {
 	switch p.total.KeptBy {
 	case pubsub.KeptByRetained:
-		return p.clear()
+		return p.clear(ctx)
 	case pubsub.KeptByTreeLife:
 		return p.shortenTreeLife()
 	case pubsub.KeptByObject:
@@ -83,16 +88,6 @@ func naming(format, name string) (string, bool) {
 	return text, err == nil && c.Name == name && textfile.Escape(name) == name
 }
 
-func (p *planner) clear() Remedy {
-	command, ok := naming("CLEAR TOPICSTR(%s) CLRTYPE(RETAINED)", p.total.Pattern)
-	if !ok || pubsub.AboveWildcard(p.branch.Topic, pubsub.SchemeTopic) != p.branch.Topic {
-		return Remedy{Effect: "CLEAR TOPICSTR cannot name only this branch, because of the characters in its topic string."}
-	}
-	what := counted(p.total.Retained, "retained publication")
-	return Remedy{Label: "Clear " + what, Commands: []string{command},
-		Effect: fmt.Sprintf("Removes %s (%s) from %s. New subscribers will not receive them. %s", what, size(p.total.Bytes), p.where, p.then())}
-}
-
 // then says when the topics go that a remedy leaves unused, and warns if it may hit a second application.
 func (p *planner) then() string {
 	text := p.whenUnusedGo()
@@ -116,7 +111,8 @@ func (p *planner) shortenTreeLife() Remedy {
 	}
 	return Remedy{Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},
 		Effect: fmt.Sprintf("Removes %s from %s%s within %d seconds, and then their unused parents. No message is lost. "+
-			"The setting stays until you restore TREELIFE(%d).", counted(p.total.Unused, "unused topic"), p.where, elsewhere, shortTreeLife, life)}
+			"The setting stays until you restore TREELIFE(%d).", counted(p.total.Unused, "unused topic"),
+			p.where(p.total.Pattern), elsewhere, shortTreeLife, life)}
 }
 
 func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
@@ -138,7 +134,7 @@ func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
 	slices.Sort(r.Commands)
 	what := counted(int64(len(r.Commands)), "durable subscription")
 	r.Label = "Delete " + what
-	r.Effect = fmt.Sprintf("Removes %s that no application has open from %s, and discards %s. %s", what, p.where,
+	r.Effect = fmt.Sprintf("Removes %s that no application has open from %s, and discards %s. %s", what, p.where(p.total.Pattern),
 		counted(messages, "waiting message"), p.then())
 	return r
 }
@@ -160,8 +156,8 @@ func (p *planner) disconnect(conns []string, holder string) (r Remedy) {
 	}
 	what := counted(int64(len(r.Commands)), "connection")
 	r.Label = "Close " + what
-	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s%s, with all other handles. Uncommitted work is backed out. %s", holders, p.where,
-		what, p.ofApplications(conns), p.whenUnusedGo())
+	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s%s, with all other handles. Uncommitted work is backed out. %s", holders,
+		p.where(p.total.Pattern), what, p.ofApplications(conns), p.whenUnusedGo())
 	return r
 }
 

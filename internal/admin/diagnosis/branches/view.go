@@ -59,7 +59,7 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 	if survey == nil {
 		return nil, cmp.Or(ctx.Err(), missing(r.Topic))
 	}
-	v := &View{Survey: *survey, Summary: summary(&survey.Total), Remedies: remedies(ctx, m, r.BranchID, &survey.Total)}
+	v := &View{Survey: *survey, Summary: summary(&survey.Total), Remedies: remedies(ctx, m, r.BranchID, survey)}
 	for i := range v.Remedies {
 		remedy := &v.Remedies[i]
 		remedy.CommandCount = len(remedy.Commands)

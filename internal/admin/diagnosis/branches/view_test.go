@@ -126,6 +126,28 @@ func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
 	})
 }
 
+func TestAClearSparesAnotherApplicationWhereItCan(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("settings", "fleet/config", 1)
+		for i := range 300 {
+			r.publish("tracker", fmt.Sprintf("fleet/%d/trip/status", i), 2)
+		}
+		r.want(r.view("fleet").Text(), "Remedy: CLEAR TOPICSTR('fleet/+/trip/status')", "Removes 300 retained publications (600 B)",
+			"The branch keeps its other 1 retained publication.")
+		r.publish("depot", "fleet/spare/trip/status", 1)
+		r.want(r.view("fleet").Text(), "Removes 301 retained", "That includes 1 of depot:")
+		r.applyRemedy("fleet")
+		if left := r.view("fleet").Total.Retained; left != 1 || r.view("fleet/config").Total.Retained != 1 {
+			t.Errorf("%d retained publications are left", left)
+		}
+
+		r.publish("settings", "stock/config", 1)
+		r.publish("counter", "stock/a", 1)
+		r.publish("counter", "stock/b", 1)
+		r.want(r.view("stock").Text(), "Remedy: CLEAR TOPICSTR('stock/#')", "That includes 1 of settings:")
+	})
+}
+
 func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
 	withRig(t, func(r *rig) {
 		for i := range 100 {
@@ -178,7 +200,8 @@ func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
 		r.publish("three", "t/alone", 0)
 		r.want(r.view("t").Text(), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
 		r.publish("one", "t/a1", 1)
-		r.want(r.view("t").Text(), "also has 30 topics of two")
+		r.publish("two", "t/b1", 1)
+		r.want(r.view("t").Text(), "That includes 1 of two")
 	})
 }
 

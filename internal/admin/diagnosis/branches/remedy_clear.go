@@ -1,0 +1,85 @@
+package branches
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+const clearCommand = "CLEAR TOPICSTR(%s) CLRTYPE(RETAINED)"
+
+// clearing is what CLEAR TOPICSTR would remove.
+type clearing struct {
+	pattern       string
+	count, bytes  int64
+	byApplication map[string]int64 // nil if the branch has only one
+}
+
+// clear proposes to clear the branch, or the part of it that spares other applications.
+func (p *planner) clear(ctx context.Context) Remedy {
+	_, ok := naming(clearCommand, p.total.Pattern)
+	if !ok || pubsub.AboveWildcard(p.branch.Topic, pubsub.SchemeTopic) != p.branch.Topic {
+		return Remedy{Effect: "CLEAR TOPICSTR cannot name only this branch, because of the characters in its topic string."}
+	}
+	c := clearing{pattern: p.total.Pattern, count: p.total.Retained, bytes: p.total.Bytes}
+	note := ""
+	if p.total.Applications > 1 {
+		c, note = p.narrow(ctx, p.measure(ctx, c.pattern))
+	}
+	command, _ := naming(clearCommand, c.pattern)
+	what := counted(c.count, "retained publication")
+	return Remedy{Label: "Clear " + what, Commands: []string{command},
+		Effect: fmt.Sprintf("Removes %s (%s) from %s. New subscribers will not receive them. %s%s", what, size(c.bytes),
+			p.where(c.pattern), note, p.whenUnusedGo())}
+}
+
+// narrow prefers the form of the branch's topic strings, if that matches most publications of the main application and fewer of others.
+// The note says what happens to those of others.
+func (p *planner) narrow(ctx context.Context, whole clearing) (chosen clearing, note string) {
+	applications := whole.applications()
+	if len(applications) < 2 {
+		return whole, ""
+	}
+	chosen, main := whole, applications[0]
+	if _, ok := naming(clearCommand, p.form); ok {
+		part := p.measure(ctx, p.form)
+		if 2*part.byApplication[main] > whole.byApplication[main] && part.notOf(main) < whole.notOf(main) {
+			chosen, note = part, fmt.Sprintf("The branch keeps its other %s. ", counted(whole.count-part.count, "retained publication"))
+		}
+	}
+	others := slices.DeleteFunc(chosen.applications(), func(name string) bool { return name == main })
+	if len(others) == 0 {
+		return chosen, note
+	}
+	names := others[0]
+	if len(others) > 1 {
+		names += fmt.Sprintf(" and %d more", len(others)-1)
+	}
+	return chosen, fmt.Sprintf("That includes %s of %s: choose a lower branch to spare them. %s", number(chosen.notOf(main)), names, note)
+}
+
+func (p *planner) measure(ctx context.Context, pattern string) clearing {
+	c := clearing{pattern: pattern}
+	filter, err := pubsub.ParseFilter(pattern, pubsub.SchemeTopic)
+	if err != nil { // the command would remove nothing
+		return c
+	}
+	c.byApplication, c.bytes = p.m.Topics().RetainedShares(ctx, filter)
+	for _, n := range c.byApplication {
+		c.count += n
+	}
+	return c
+}
+
+func (c clearing) notOf(application string) int64 { return c.count - c.byApplication[application] }
+
+// applications lists the one with the most publications first.
+func (c clearing) applications() []string {
+	return slices.SortedFunc(maps.Keys(c.byApplication), func(a, b string) int {
+		return cmp.Or(cmp.Compare(c.byApplication[b], c.byApplication[a]), cmp.Compare(a, b))
+	})
+}
