@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 const (
@@ -18,8 +16,8 @@ const (
 	recentTimeout   = 10 * time.Minute
 )
 
-// Findings implements diagnosis.Source. It names the back ends that aggregations wait for: a stopped flow, or else the folder.
-func (e *Engine) Findings(bool) (list []diagnosis.Finding) {
+// Findings implements diagnosis.Flows. It names the back ends that aggregations wait for: a stopped flow, or else the folder.
+func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagnosis.Finding) {
 	fanIns := map[string]*aggr.Store{}
 	for _, f := range e.activeFlows() {
 		if blockage := f.blockage(); blockage != "" {
@@ -33,20 +31,20 @@ func (e *Engine) Findings(bool) (list []diagnosis.Finding) {
 	}
 	stoppedFanIns := sync.OnceValue(e.stoppedFanIns)
 	for _, s := range e.stalled() {
-		cause := s.advice()
+		f := diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: "No fan-in", Cause: s.advice()}
 		if flow := stoppedFanIns()[s.name]; flow != "" {
-			cause = fmt.Sprintf("flow %s is stopped; %s", flow, cause)
+			f.CausedBy = diagnosis.StoppedFlow(flow)
 		}
-		list = append(list, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: "No fan-in", Cause: cause})
+		list = append(list, f)
 	}
-	return append(list, e.lateFindings(fanIns)...)
+	return append(list, e.lateFindings(fanIns, stoppedReaders)...)
 }
 
-// lateFindings has one finding for each stopped flow with all its effects, and then those for the folders that no flow explains.
-func (e *Engine) lateFindings(fanIns map[string]*aggr.Store) []diagnosis.Finding {
-	now, routes := e.qm.Clock().Now(), sync.OnceValue(e.newRoutes)
-	backlogs, effects := map[*aggr.Store]map[string]*aggr.Backlog{}, map[string][]string{}
-	var causes, others []diagnosis.Finding
+// lateFindings has one finding for each folder that a stopped flow explains, and then those for the other folders.
+func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func() map[string]string) []diagnosis.Finding {
+	now, routes := e.qm.Clock().Now(), sync.OnceValue(func() *routes { return e.newRoutes(stoppedReaders()) })
+	backlogs := map[*aggr.Store]map[string]*aggr.Backlog{}
+	var effects, others []diagnosis.Finding
 	for _, name := range slices.Sorted(maps.Keys(fanIns)) {
 		store := fanIns[name]
 		if backlogs[store] == nil {
@@ -65,8 +63,9 @@ func (e *Engine) lateFindings(fanIns map[string]*aggr.Store) []diagnosis.Finding
 		slices.Sort(folders)
 		for _, folder := range slices.Compact(folders) {
 			if flow, queue := routes().stoppedFlowOf(leg{name, folder}); flow != "" {
-				effects[flow] = append(effects[flow], fmt.Sprintf("aggregation %s lacks folder %s from queue %s (%d timed out, %d late)",
-					name, folder, queue, counters.Missing[folder], late[folder]))
+				effects = append(effects, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: name, Problem: "Missing replies",
+					Cause:    fmt.Sprintf("it lacks folder %s from queue %s (%d timed out, %d late)", folder, queue, counters.Missing[folder], late[folder]),
+					CausedBy: diagnosis.StoppedFlow(flow)})
 				delete(late, folder)
 				delete(counters.Missing, folder)
 				timedOut = len(counters.Missing) > 0
@@ -82,13 +81,5 @@ func (e *Engine) lateFindings(fanIns map[string]*aggr.Store) []diagnosis.Finding
 					now.Sub(counters.LastTimeout).Truncate(time.Second), folderCounts(counters.Missing))})
 		}
 	}
-	for _, flow := range slices.Sorted(maps.Keys(effects)) {
-		list := effects[flow]
-		if more := len(list) - maxShownFolders; more > 0 {
-			list = append(list[:maxShownFolders], fmt.Sprintf("and %d more", more))
-		}
-		causes = append(causes, diagnosis.Finding{Severe: true, Kind: "flow", Name: flow, Problem: diagnosis.FlowStopped,
-			Cause: fmt.Sprintf("%s; use START FLOW(%s)", strings.Join(list, "; "), mqsc.Quote(flow, nil))})
-	}
-	return append(causes, others...)
+	return append(effects, others...)
 }

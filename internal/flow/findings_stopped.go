@@ -36,8 +36,8 @@ type routes struct {
 	stopped  map[string]string  // by input queue
 }
 
-func (e *Engine) newRoutes() *routes {
-	r := &routes{engine: e, requests: map[leg][]string{}, running: map[string][]*flow{}, stopped: e.StoppedReaders()}
+func (e *Engine) newRoutes(stoppedReaders map[string]string) *routes {
+	r := &routes{engine: e, requests: map[leg][]string{}, running: map[string][]*flow{}, stopped: stoppedReaders}
 	if len(r.stopped) == 0 {
 		return r
 	}

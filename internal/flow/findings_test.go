@@ -26,7 +26,18 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 
 func (r *rig) findings() string {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
-	return fmt.Sprint(diagnosis.Abridge(examiner.Examine(nil, true)))
+	return findingsText(diagnosis.Abridge(examiner.Examine(nil, true)))
+}
+
+// findingsText has each finding in braces, with its effects in brackets.
+func findingsText(list []diagnosis.Finding) (text string) {
+	for _, f := range list {
+		if f.Effects != nil {
+			f.Cause += " [" + findingsText(f.Effects) + "]"
+		}
+		text += fmt.Sprintf("{%s %s %s %s}", f.Kind, f.Name, f.Problem, f.Cause)
+	}
+	return text
 }
 
 func TestStoredRecordsAreNoPoisonMessages(t *testing.T) {
@@ -50,12 +61,13 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.reply("A")
 		r.pass(11)
 		r.mqsc("DISPLAY AGGRSTATUS(*) LATEFOLDER", "LATEFOLDER(B:1,C:1)")
-		r.contains(r.findings(), "flow TAXI Flow stopped aggregation T lacks folder B from queue R.B (0 timed out, 1 late); use START FLOW(",
+		r.contains(r.findings(), "{flow TAXI Flow stopped use START FLOW('TAXI') [{aggregation T Missing replies it lacks folder B from queue R.B "+
+			"(0 timed out, 1 late)}{queue R.B No consumer depth 1 of 999999999}]}",
 			"by folder: C:1}", "queue R.C No consumer")
 		r.reply("C")
 		r.pass(50)
 		r.contains(r.findings(), "(1 timed out, 0 late)")
-		for _, symptom := range []string{"Timed out", "Awaiting", "queue R.B No consumer"} {
+		for _, symptom := range []string{"Timed out", "Awaiting", "queue R.B No consumer depth 1 of 999999999;"} {
 			r.equal(symptom, strings.Contains(r.findings(), symptom), false)
 		}
 		r.mqsc("START FLOW(TAXI)")
@@ -69,7 +81,7 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.mqsc("STOP FLOW(TAXI)\nSTOP FLOW(ERRORS)")
 		r.start()
 		r.pass(11)
-		r.contains(r.findings(), "flow TAXI Flow stopped aggregation T lacks folder B from queue HELD")
+		r.contains(r.findings(), "flow TAXI Flow stopped use START FLOW('TAXI') [{aggregation T Missing replies it lacks folder B from queue HELD")
 		r.equal("an idle flow is blamed", strings.Contains(r.findings(), "ERRORS"), false)
 	})
 	scenario(t, "that is the fan-in", func(r *rig) {
@@ -78,6 +90,6 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.start()
 		r.reply("A")
 		r.pass(11)
-		r.contains(r.findings(), "No fan-in flow FI is stopped", "its flow FI is stopped")
+		r.contains(r.findings(), "{flow FI Flow stopped use START FLOW('FI') [{aggregation T No fan-in", "{queue F.REPLY No consumer depth 1 of 999999999}]}")
 	})
 }

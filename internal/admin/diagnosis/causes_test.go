@@ -106,7 +106,7 @@ func (x *incident) findings(admin bool) string {
 // names checks that one finding has the reason and matches the pattern.
 func (x *incident) names(reason discard.Reason, pattern string) {
 	x.Helper()
-	for _, f := range Abridge((&Examiner{Manager: x.m}).Examine(nil, true)) {
+	for _, f := range (&Examiner{Manager: x.m}).Examine(nil, true) {
 		if strings.Contains(f.Cause, reason.Text()) && strings.Contains(f.Cause, reason.Remedy()) && regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -24,6 +25,16 @@ const (
 	unnamed = "(unnamed)" // an application
 )
 
+// Problems that cause others. Those of a queue are in queues.go.
+const (
+	diskFull      = "Disk full"
+	stopped       = "Stopped"
+	retrying      = "Retrying"
+	flowStopped   = "Flow stopped"
+	failedToStart = "Failed to start"
+	unavailable   = "Unavailable"
+)
+
 // Finding is one problem.
 type Finding struct {
 	Severe  bool   `json:"severe"` // messages are being refused or cannot move
@@ -31,6 +42,16 @@ type Finding struct {
 	Name    string `json:"name"`   // blank if the finding counts those that are not listed
 	Problem string `json:"problem"`
 	Cause   string `json:"cause"`
+
+	// Abridge sets these two.
+	Effects []Finding `json:"effects,omitempty"` // what this problem causes. They have no effects of their own
+	Manual  string    `json:"manual,omitempty"`  // the section about it, as qmgrd help names it
+
+	CausedBy Ref `json:"-"`
+}
+
+func newFinding(severe bool, kind, name, problem, cause string) Finding {
+	return Finding{Severe: severe, Kind: kind, Name: name, Problem: problem, Cause: cause}
 }
 
 // Channel is the state of a message channel.
@@ -40,14 +61,24 @@ type Channel struct{ Name, Status, LastError string }
 // identifiers and the rules that refused a user.
 func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 	m := e.Manager
-	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
-		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin), e.ofQueues(admin), e.ofIdleTransmissionQueues(),
-		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered())
-	return e.blameStoppedFlows(all)
+	stoppedReaders, ofChannels := sync.OnceValue(e.stoppedReaders), ofChannels(channels)
+	causes := e.newCauses(channels, ofChannels, stoppedReaders)
+	return causes.attribute(slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels, OfMode(m),
+		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin, stoppedReaders), e.ofQueues(admin, causes), e.ofIdleTransmissionQueues(),
+		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered()))
 }
 
-// Abridge lists the first findings of each problem and counts the rest. The severe ones come first.
+// Abridge returns one finding for each cause, with its effects. On both levels it lists the first findings of each problem and
+// counts the rest. The severe ones come first.
 func Abridge(all []Finding) []Finding {
+	list := firstOfEachProblem(nest(all))
+	for i := range list {
+		list[i].Effects = firstOfEachProblem(list[i].Effects)
+	}
+	return list
+}
+
+func firstOfEachProblem(all []Finding) []Finding {
 	var severe, others []Finding
 	counts, severeUnlisted := map[string]int{}, map[string]bool{}
 	for _, f := range all {
@@ -59,7 +90,9 @@ func Abridge(all []Finding) []Finding {
 	listed := map[string]int{}
 	for _, f := range all {
 		listed[f.Problem]++
+		f.Manual = f.section()
 		if listed[f.Problem] == maxPerProblem+1 {
+			f.Effects = nil
 			f.Severe, f.Name, f.Cause = severeUnlisted[f.Problem], "", fmt.Sprintf("%d more", counts[f.Problem]-maxPerProblem)
 		}
 		switch {
@@ -82,12 +115,12 @@ func ofStore(name string, st store.Stats, putRefused bool) (list []Finding) {
 	const kind, remedy = "queue manager", "consume messages or free other space"
 	switch {
 	case putRefused, NoSpaceForPuts(st):
-		list = append(list, Finding{true, kind, name, "Disk full", "there is no room for puts; " + remedy})
+		list = append(list, newFinding(true, kind, name, diskFull, "there is no room for puts; "+remedy))
 	case st.SpaceForPuts < st.SpaceWarning:
-		list = append(list, Finding{false, kind, name, "Disk nearly full", fmt.Sprintf("about %d MB are left for puts; %s", st.SpaceForPuts/megabyte, remedy)})
+		list = append(list, newFinding(false, kind, name, "Disk nearly full", fmt.Sprintf("about %d MB are left for puts; %s", st.SpaceForPuts/megabyte, remedy)))
 	}
 	if st.Damaged > 0 {
-		list = append(list, Finding{true, kind, name, "Damaged data", fmt.Sprintf("%d of the stored records cannot be read; see the error log", st.Damaged)})
+		list = append(list, newFinding(true, kind, name, "Damaged data", fmt.Sprintf("%d of the stored records cannot be read; see the error log", st.Damaged)))
 	}
 	return list
 }
@@ -100,7 +133,7 @@ func OfMode(m *qmgr.Manager) []Finding {
 	if effect == "" {
 		return nil
 	}
-	return []Finding{{false, "queue manager", m.Name(), "PSMODE(" + mode + ")", effect + "; set PSMODE(ENABLED)"}}
+	return []Finding{newFinding(false, "queue manager", m.Name(), "PSMODE("+mode+")", effect+"; set PSMODE(ENABLED)")}
 }
 
 func ofChannels(channels []Channel) (list []Finding) {
@@ -108,11 +141,11 @@ func ofChannels(channels []Channel) (list []Finding) {
 		switch {
 		case c.Status == "RUNNING", c.Status == "INACTIVE":
 		case c.Status == "PAUSED":
-			list = append(list, Finding{true, "channel", c.Name, "Paused", "a destination queue is full or has puts disabled"})
+			list = append(list, newFinding(true, "channel", c.Name, "Paused", "a destination queue is full or has puts disabled"))
 		case c.Status == "STOPPED":
-			list = append(list, Finding{c.LastError != "", "channel", c.Name, "Stopped", cmp.Or(c.LastError, "it waits for START CHANNEL")})
+			list = append(list, newFinding(c.LastError != "", "channel", c.Name, stopped, cmp.Or(c.LastError, "it waits for START CHANNEL")))
 		case c.Status == "RETRYING", c.LastError != "": // also during an attempt
-			list = append(list, Finding{true, "channel", c.Name, "Retrying", cmp.Or(c.LastError, "the error log has the cause")})
+			list = append(list, newFinding(true, "channel", c.Name, retrying, cmp.Or(c.LastError, "the error log has the cause")))
 		}
 	}
 	return list
@@ -126,8 +159,8 @@ func ofUnits(m *qmgr.Manager) (list []Finding) {
 			if more := len(t.Queues) - maxUnitQueues; more > 0 {
 				t.Queues = append(t.Queues[:maxUnitQueues], fmt.Sprintf("and %d more", more))
 			}
-			list = append(list, Finding{false, "connection", t.Conn, problem, fmt.Sprintf("%s (user %s) began it %s ago; puts %d, gets %d, on %s",
-				t.Appl, t.User, age, t.Puts, t.Gets, strings.Join(t.Queues, ", "))})
+			list = append(list, newFinding(false, "connection", t.Conn, problem, fmt.Sprintf("%s (user %s) began it %s ago; puts %d, gets %d, on %s",
+				t.Appl, t.User, age, t.Puts, t.Gets, strings.Join(t.Queues, ", "))))
 		}
 	}
 	return list
@@ -144,8 +177,8 @@ func ofApplications(m *qmgr.Manager) (list []Finding) {
 		return cmp.Or(counts[b]-counts[a], cmp.Compare(a.ApplName, b.ApplName), cmp.Compare(a.ConnName, b.ConnName))
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(counts), mostFirst) {
-		list = append(list, Finding{false, "application", cmp.Or(a.ApplName, unnamed), "Many connections",
-			fmt.Sprintf("%d as user %s from %s", counts[a], a.User, a.ConnName)})
+		list = append(list, newFinding(false, "application", cmp.Or(a.ApplName, unnamed), "Many connections",
+			fmt.Sprintf("%d as user %s from %s", counts[a], a.User, a.ConnName)))
 	}
 	return list
 }

@@ -1,8 +1,6 @@
 package diagnosis
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -49,43 +47,28 @@ type PubSub interface {
 
 // Flows runs the message flows.
 type Flows interface {
-	Source
+	// Findings is given StoppedReaders, so that those are found only once.
+	Findings(stoppedReaders func() map[string]string) []Finding
 	FailedFlows() []string
 	// StoppedReaders returns, by local queue, a stopped flow that would read it.
 	StoppedReaders() map[string]string
 }
 
-// FlowStopped is the problem of a flow for which aggregations wait.
-const FlowStopped = "Flow stopped"
-
-// blameStoppedFlows names the stopped flow of each queue without a consumer. If that flow has a finding, the queue needs none.
-func (e *Examiner) blameStoppedFlows(all []Finding) (list []Finding) {
-	if e.Flows == nil || !slices.ContainsFunc(all, func(f Finding) bool { return f.Problem == noConsumer }) {
-		return all
+func (e *Examiner) stoppedReaders() map[string]string {
+	if e.Flows == nil {
+		return nil
 	}
-	readers, reported := e.Flows.StoppedReaders(), map[string]bool{}
-	for _, f := range all {
-		if f.Problem == FlowStopped {
-			reported[f.Name] = true
-		}
-	}
-	for _, f := range all {
-		if flow := readers[f.Name]; flow != "" && f.Problem == noConsumer {
-			if reported[flow] {
-				continue
-			}
-			f.Cause = strings.TrimPrefix(f.Cause+"; its flow "+flow+" is stopped", "; ")
-		}
-		list = append(list, f)
-	}
-	return list
+	return e.Flows.StoppedReaders()
 }
 
-func (e *Examiner) ofFeatures(admin bool) (list []Finding) {
-	for _, source := range []Source{e.Clusters, e.PubSub, e.Flows} {
+func (e *Examiner) ofFeatures(admin bool, stoppedReaders func() map[string]string) (list []Finding) {
+	for _, source := range []Source{e.Clusters, e.PubSub} {
 		if source != nil {
 			list = append(list, source.Findings(admin)...)
 		}
+	}
+	if e.Flows != nil {
+		list = append(list, e.Flows.Findings(stoppedReaders)...)
 	}
 	return list
 }
@@ -95,7 +78,7 @@ func (e *Examiner) ofFailedFlows() (list []Finding) {
 		return nil
 	}
 	for _, name := range e.Flows.FailedFlows() {
-		list = append(list, Finding{true, "flow", name, "Failed to start", "DISPLAY FLSTATUS('" + name + "') LASTERR shows why"})
+		list = append(list, newFinding(true, "flow", name, failedToStart, "DISPLAY FLSTATUS('"+name+"') LASTERR shows why"))
 	}
 	return list
 }

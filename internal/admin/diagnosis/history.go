@@ -41,24 +41,20 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		}
 		f := Finding{Kind: "queue manager", Name: m.Name(), Problem: fmt.Sprint(refusedWith, t.Code), Cause: because(t.Reason, "")}
 		if !admin { // the rest names other users' objects, applications, rules and selectors
-			if !slices.Contains(list, f) {
+			if !slices.ContainsFunc(list, func(known Finding) bool { return known.Problem == f.Problem && known.Cause == f.Cause }) {
 				list = append(list, f)
 			}
 			continue
 		}
 		f.Kind, f.Name = "object", cmp.Or(t.Object, m.Name())
 		listed[f.Problem]++
-		if listed[f.Problem] > maxPerProblem { // it is only counted, and its detail could take a search of all queues
-			list = append(list, f)
-			continue
-		}
 		call := fmt.Sprintf("%s by %s", t.Call, cmp.Or(t.Application, unnamed))
 		if t.Call == discard.Copy {
 			call = "the copy for " + t.Application
 		} else if t.Reason == discard.PartnerRefused {
 			call = "the channel from " + t.Application
 		}
-		if t.Detail == "" {
+		if t.Detail == "" && listed[f.Problem] <= maxPerProblem { // the detail could take a search of all queues
 			t.Detail = NameDetail(m, t.Reason, "", t.Object)
 		}
 		why := because(t.Reason, t.Detail)
@@ -84,8 +80,8 @@ func (e *Examiner) ofUndelivered() (list []Finding) {
 	times := e.Channels.LastUndelivered()
 	for _, name := range slices.Sorted(maps.Keys(times)) {
 		if e.Manager.Clock().Now().Sub(times[name]) <= discard.RefusalWindow {
-			list = append(list, Finding{false, "channel", name, undelivered,
-				"its partner has dead-lettered or dropped messages, last " + ago(e.Manager, times[name]) + "; run qmgrd top there"})
+			list = append(list, newFinding(false, "channel", name, undelivered,
+				"its partner has dead-lettered or dropped messages, last "+ago(e.Manager, times[name])+"; run qmgrd top there"))
 		}
 	}
 	return list
@@ -107,7 +103,7 @@ func lossFinding(m *qmgr.Manager, t discard.Tally) Finding {
 	if o := m.Lookup(qmgr.ClassQueue, t.Object); t.Reason == discard.Expired && o != nil {
 		detail = expiryDetail(o.Def())
 	}
-	return Finding{false, kind, t.Object, problem, fmt.Sprintf("count %d, last %s: %s", t.Count, ago(m, t.Last), because(t.Reason, detail))}
+	return newFinding(false, kind, t.Object, problem, fmt.Sprintf("count %d, last %s: %s", t.Count, ago(m, t.Last), because(t.Reason, detail)))
 }
 
 // expiryDetail says what, apart from an application's Expiry, makes messages expire on a queue. d may be nil.

@@ -42,10 +42,13 @@ type problem struct {
 func (e *Examiner) OfQueue(q *qmgr.QueueMetrics, admin bool) []Finding {
 	list := []Finding{}
 	for _, p := range e.problemsOf(q, admin) {
-		list = append(list, Finding{p.severe, "queue", q.Name, p.name, p.cause()})
+		list = append(list, newFinding(p.severe, "queue", q.Name, p.name, p.cause()))
 	}
 	if expired, found := e.Manager.Discards().Lost(discard.Expired, q.Name); found {
 		list = append(list, lossFinding(e.Manager, expired))
+	}
+	for i := range list {
+		list[i].Manual = list[i].section()
 	}
 	return list
 }
@@ -147,7 +150,7 @@ func ConsumingMembers(m *qmgr.Manager, queue *qmgr.Def) int {
 }
 
 // ofQueues returns the main problem of each queue that has messages, the deepest queue first.
-func (e *Examiner) ofQueues(admin bool) (list []Finding) {
+func (e *Examiner) ofQueues(admin bool, causes *causes) (list []Finding) {
 	queues := qmgr.OccupiedQueues(e.Manager)
 	slices.SortStableFunc(queues, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
 	listed := map[string]int{}
@@ -157,7 +160,14 @@ func (e *Examiner) ofQueues(admin bool) (list []Finding) {
 			continue
 		}
 		f := Finding{Severe: found[0].severe, Kind: "queue", Name: queues[i].Name, Problem: found[0].name}
-		if listed[f.Problem]++; listed[f.Problem] <= maxPerProblem {
+		if sender, waits := causes.senderOf(queues[i].Def, f.Problem); waits {
+			f.CausedBy = sender.Ref
+			if withoutError := e.problemsOf(&queues[i], false); sender.listed && len(withoutError) > 0 { // the channel's finding has it
+				f.Cause = withoutError[0].cause()
+			}
+		} else if flow := causes.readerOf(&queues[i], f.Problem); flow != "" {
+			f.CausedBy, f.Cause = StoppedFlow(flow), fmt.Sprintf("depth %d of %d", queues[i].Depth, queues[i].Max)
+		} else if listed[f.Problem]++; listed[f.Problem] <= maxPerProblem {
 			f.Cause = found[0].cause()
 		}
 		list = append(list, f)

@@ -35,8 +35,8 @@ func OfSystemQueues(m *qmgr.Manager) (list []Finding) {
 	for _, q := range routeQueues {
 		rc := cmp.Or(objdef.Availability(QueueDef(m, q.name)))
 		if rc != 0 && (q.channelTypes == nil || hasChannel(m, q.channelTypes...)) {
-			list = append(list, Finding{true, "queue", q.name, "Unavailable",
-				fmt.Sprintf("%s need it, but get reason %s; restore its definition", q.serves, trace.ReasonText(rc))})
+			list = append(list, newFinding(true, "queue", q.name, unavailable,
+				fmt.Sprintf("%s need it, but get reason %s; restore its definition", q.serves, trace.ReasonText(rc))))
 		}
 	}
 	return list
@@ -52,9 +52,9 @@ func (e *Examiner) ofIdleTransmissionQueues() (list []Finding) {
 		switch use := o.Queue.Use(); {
 		case use.Depth > 0, use.Uncommitted:
 		case d.Get("PUT") == "DISABLED":
-			list = append(list, Finding{true, "queue", d.Name, putDisabled, "puts for other queue managers fail with reason 2051"})
+			list = append(list, newFinding(true, "queue", d.Name, putDisabled, "puts for other queue managers fail with reason 2051"))
 		case d.Get("GET") == "DISABLED" && e.stoppedSenders(d) == "": // a stopped channel has its own finding
-			list = append(list, Finding{true, "queue", d.Name, getDisabled, "no message for another queue manager can leave it"})
+			list = append(list, newFinding(true, "queue", d.Name, getDisabled, "no message for another queue manager can leave it"))
 		}
 	}
 	slices.SortFunc(list, func(a, b Finding) int { return cmp.Compare(a.Name, b.Name) })
@@ -109,7 +109,7 @@ func WaitingMembers(m *qmgr.Manager) string {
 
 func ofGroup(m *qmgr.Manager) []Finding {
 	if err := m.GroupProblem(); err != nil {
-		return []Finding{{true, "queue manager", m.Name(), "Group unavailable", err.Error()}}
+		return []Finding{newFinding(true, "queue manager", m.Name(), "Group unavailable", err.Error())}
 	}
 	return nil
 }

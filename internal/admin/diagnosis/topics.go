@@ -26,10 +26,10 @@ const rootTopic = "(root)"
 func ofTopics(m *qmgr.Manager) (list []Finding) {
 	p := m.Topics().Pressure()
 	if p.Refused.Count > 0 && m.Clock().Now().Sub(p.Refused.Last) <= discard.RefusalWindow {
-		list = append(list, Finding{true, "topic", rootTopic, "Topic tree full", branches.Refused(m, &p) + "; run qmgrd topics"})
+		list = append(list, newFinding(true, "topic", rootTopic, "Topic tree full", branches.Refused(m, &p)+"; run qmgrd topics"))
 	}
 	if cause := branches.RemovedEarly(m, &p); cause != "" {
-		list = append(list, Finding{false, "topic", rootTopic, removedEarly, cause + "; run qmgrd topics"})
+		list = append(list, newFinding(false, "topic", rootTopic, removedEarly, cause+"; run qmgrd topics"))
 	}
 	overview := m.Topics().Overview()
 	for i := range overview.Rows {
@@ -58,7 +58,7 @@ func growthFinding(m *qmgr.Manager, overview *pubsub.Survey, row *pubsub.BranchR
 	if m.Clock().Now().Sub(overview.Time) >= time.Second {
 		cause += "; counted " + ago(m, overview.Time)
 	}
-	return Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(row.Topic, rootTopic)), growing, cause + "; run qmgrd topics"}
+	return newFinding(false, "topic", fmt.Sprintf("%.300s", cmp.Or(row.Topic, rootTopic)), growing, cause+"; run qmgrd topics")
 }
 
 func whatKeeps(m *qmgr.Manager, row *pubsub.BranchRow) string {

@@ -222,9 +222,17 @@ func (r *reporter) displayable(all []diagnosis.Finding) (list []diagnosis.Findin
 func (r *reporter) addFindings() {
 	for _, f := range diagnosis.Abridge(r.displayable(r.s.opt.Findings(r.id.Admin))) {
 		if f.IsPast() {
-			r.Recent = append(r.Recent, netview.Finding(f))
+			r.Recent = append(r.Recent, forView(f))
 		} else {
-			r.Findings = append(r.Findings, netview.Finding(f))
+			r.Findings = append(r.Findings, forView(f))
 		}
 	}
+}
+
+func forView(f diagnosis.Finding) netview.Finding {
+	converted := netview.Finding{Severe: f.Severe, Kind: f.Kind, Name: f.Name, Problem: f.Problem, Cause: f.Cause, Manual: f.Manual}
+	for _, effect := range f.Effects {
+		converted.Effects = append(converted.Effects, forView(effect))
+	}
+	return converted
 }

@@ -26,7 +26,8 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
 		console.Overview
 		Version  string              `json:"version"`
 		Findings []diagnosis.Finding `json:"findings,omitempty"`
-	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version, s.diagnose(r, s.opt.Status(), s.channelStatuses())})
+	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version,
+		s.diagnose(r, s.opt.Status(), s.channelStatuses(), nil)})
 	return nil
 }
 

@@ -47,7 +47,7 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	if group := s.opt.Manager.Group(); group != nil {
 		t.Members = group.Sent()
 	}
-	t.Findings = append(s.diagnose(r, status, t.Channels), replicationFindings(status.NativeHA)...)
+	t.Findings = s.diagnose(r, status, t.Channels, status.NativeHA)
 	exchange.WriteJSON(w, http.StatusOK, &t)
 	return nil
 }
@@ -59,9 +59,10 @@ func (s *Server) channelStatuses() []api.TopChannel {
 	return s.opt.Network.Channels()
 }
 
-func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
+// diagnose returns the abridged findings. ha may be nil.
+func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel, ha *api.NativeHA) []diagnosis.Finding {
 	listens := s.opt.Network == nil || len(status.Listeners) > 0
-	return diagnosis.Abridge(examine(s.opt.Examiner, statuses, listens, exchange.IdentityOf(r).Admin))
+	return diagnosis.Abridge(Findings(s.opt.Examiner, statuses, ha, listens, exchange.IdentityOf(r).Admin))
 }
 
 // Findings returns what qmgrd top reports, unabridged. ha may be nil.

@@ -55,8 +55,19 @@ func (n *Node) WaitTop(texts ...string) {
 	n.waitText(func() string {
 		var top struct{ Findings []netview.Finding }
 		n.check(json.Unmarshal(n.Request(http.MethodGet, "/qmgrd/top"), &top))
-		return fmt.Sprint(top.Findings)
+		return findingsText(top.Findings)
 	}, texts)
+}
+
+// findingsText has each finding in braces, followed by its effects in brackets.
+func findingsText(list []netview.Finding) (text string) {
+	for _, f := range list {
+		text += fmt.Sprintf("{%t %s %s %s %s}", f.Severe, f.Kind, f.Name, f.Problem, f.Cause)
+		if f.Effects != nil {
+			text += "[" + findingsText(f.Effects) + "]"
+		}
+	}
+	return text
 }
 
 func (n *Node) waitText(read func() string, texts []string) {

@@ -73,6 +73,19 @@ func (e *Env) PrintsToTerminal() bool {
 	return *e.terminal
 }
 
+// Columns returns the width of the terminal that is standard output, or 0.
+func (e *Env) Columns() int {
+	columns, _ := e.screenSize()
+	return columns
+}
+
+func (e *Env) screenSize() (columns, rows int) {
+	if f, ok := e.Stdout.(*os.File); ok && e.PrintsToTerminal() {
+		columns, rows, _ = readline.GetSize(int(f.Fd())) // not positive if it has no size
+	}
+	return max(columns, 0), max(rows, 0)
+}
+
 // escapingWriter escapes control characters other than line feeds and tabs.
 type escapingWriter struct {
 	out    io.Writer

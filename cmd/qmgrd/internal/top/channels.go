@@ -43,10 +43,7 @@ func channelTable(list []channelReport, w, limit int) []topLine {
 	if limit = min(limit, len(list)); limit == 0 {
 		return nil
 	}
-	row := func(name string, style topStyle, cols ...any) topLine {
-		tail := fmt.Sprintf("%8s %10s %7s %7s", cols...)
-		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
-	}
+	row := rowsOf("%8s %10s %7s %7s", w)
 	out := []topLine{row(fmt.Sprintf("CHANNEL (%d of %d)", limit, len(list)), styleHead, "TYPE", "STATUS", "MSG/s", "BATCH/s")}
 	for _, c := range list[:limit] {
 		style := stylePlain

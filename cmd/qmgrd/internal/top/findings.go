@@ -3,9 +3,9 @@ package top
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // findingLines draws a heading, findings and a blank line, or nothing if there are none. A finding ends with its advice, so one that
@@ -14,7 +14,7 @@ func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
 	var lines []topLine
 	shown := 0
 	for ; shown < len(list) && len(lines) < usual; shown++ {
-		next := wrapFinding(list[shown], w)
+		next := drawFinding(list[shown], w)
 		if shown > 0 && len(lines)+len(next) > limit {
 			break
 		}
@@ -25,25 +25,66 @@ func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
 	}
 	heading := fmt.Sprintf("ATTENTION (%d of %d)", shown, len(list))
 	if shown < len(list) || len(lines) > limit {
-		heading += "  --once prints the rest"
+		heading += "  f shows all"
 	}
 	return slices.Concat([]topLine{{fitWidth(heading, w), styleHead}}, lines[:min(limit, len(lines))], []topLine{{}})
 }
 
-func wrapFinding(f diagnosis.Finding, w int) (lines []topLine) {
+// allFindings fills h lines with the findings that scrolling has reached, each with its section of the manual.
+func (v *View) allFindings(list []diagnosis.Finding, w, h int) []topLine {
+	table := []topLine{{}}
+	for i, f := range list {
+		if i > 0 {
+			table = append(table, topLine{})
+		}
+		table = append(table, drawFinding(f, w)...)
+		if f.Manual != "" {
+			table = append(table, topLine{"  See qmgrd help " + f.Manual, styleNote})
+		}
+	}
+	if len(list) == 0 {
+		table = append(table, topLine{"Nothing needs attention.", stylePlain})
+	}
+	shown := v.window(table, h)
+	if len(shown) == 0 {
+		return nil
+	}
+	heading := fmt.Sprintf("ATTENTION (%d)", len(list))
+	if below := v.rows - v.page - v.scroll; below > 0 {
+		heading += fmt.Sprintf("  lines below: %d", below)
+	}
+	shown[0] = topLine{fitWidth(heading, w), styleHead}
+	return shown
+}
+
+// drawFinding draws a finding with its effects below it.
+func drawFinding(f diagnosis.Finding, w int) []topLine {
+	lines := wrapFinding(f, "", "  ", w)
+	for _, effect := range f.Effects {
+		lines = append(lines, wrapFinding(effect, "  ↳ ", "    ", w)...)
+	}
+	return lines
+}
+
+func wrapFinding(f diagnosis.Finding, first, rest string, w int) (lines []topLine) {
 	style := stylePlain
 	if f.Severe {
 		style = styleHot
 	}
-	line, text := f.Problem+":", f.Cause
+	text := f.Problem
 	if f.Name != "" {
-		text = f.Kind + " " + f.Name + ": " + text
+		text += ": " + f.Kind + " " + f.Name
 	}
-	for word := range strings.FieldsSeq(text) {
-		if textWidth(line+" "+word) > w {
-			lines, line = append(lines, topLine{line, style}), " "
-		}
-		line += " " + word
+	if f.Cause != "" {
+		text += ": " + f.Cause
 	}
-	return append(lines, topLine{line, style})
+	for _, line := range textwrap.Lines(first, rest, text, w) {
+		lines = append(lines, topLine{line, style})
+	}
+	return lines
+}
+
+// concerns reports whether the filter admits a finding or one of its effects.
+func (v *View) concerns(f diagnosis.Finding) bool {
+	return v.shows(f.Name) || slices.ContainsFunc(f.Effects, v.concerns)
 }

@@ -30,10 +30,7 @@ func memberTable(list []memberReport, w, limit int) []topLine {
 	if limit = min(limit, len(list)); limit == 0 {
 		return nil
 	}
-	row := func(name string, style topStyle, cols ...any) topLine {
-		tail := fmt.Sprintf("%10v %10v %10v %7v", cols...)
-		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
-	}
+	row := rowsOf("%10v %10v %10v %7v", w)
 	out := []topLine{row(fmt.Sprintf("SENT TO MEMBER (%d of %d)", limit, len(list)), styleHead, "DIRECT", "ETCD", "CHANNEL", "MSG/s")}
 	for _, m := range list[:limit] {
 		out = append(out, row(m.Member, stylePlain, m.Direct, m.Etcd, m.Channel, short(m.Messages)))

@@ -25,6 +25,9 @@ type View struct {
 	before string
 	paused bool
 	part   topPart
+
+	findingsOnly bool // they take the place of the tables
+
 	scroll int
 	page   int // lines that the last drawing had for what scrolls
 	rows   int // and how many there were
@@ -170,7 +173,7 @@ func (v *View) Report() *Report {
 	}
 	v.order(r.Queues)
 	v.reportTopics(r, p, dt)
-	r.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f diagnosis.Finding) bool { return !v.shows(f.Name) })
+	r.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f diagnosis.Finding) bool { return !v.concerns(f) })
 	r.Channels, r.Members = v.reportChannels(p, dt), v.reportMembers(p, dt)
 	return r
 }
@@ -214,7 +217,7 @@ func (v *View) order(list []topQueueReport) {
 
 // Keys is the help of the screen's keys.
 const Keys = "Keys: q quit, s sort, p pause, / filter (Enter applies it, Esc clears it), t queues or topics,\n" +
-	"arrows, PgUp, PgDn, Home and End scroll."
+	"f all findings; arrows, PgUp, PgDn, Home and End scroll."
 
 // topKey is a key: a letter, or one of the names below.
 type topKey rune
@@ -251,7 +254,9 @@ func (v *View) key(k topKey) (quit bool) {
 	case 'p', ' ':
 		v.paused = !v.paused
 	case 't', '\t':
-		v.part, v.scroll = (v.part+1)%topParts, 0
+		v.part, v.findingsOnly, v.scroll = (v.part+1)%topParts, false, 0
+	case 'f':
+		v.findingsOnly, v.scroll = !v.findingsOnly, 0
 	case '/':
 		v.typing, v.before = true, v.filter
 	case keyEsc:

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"golang.org/x/text/width"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // What top draws: lines of text with a style, never wider or higher than asked.
@@ -39,9 +39,13 @@ func (v *View) render(w, h int) []topLine {
 	}
 	var lines []topLine
 	r := v.Report()
-	if r == nil {
+	switch {
+	case r == nil:
 		lines = []topLine{{"qmgrd top", styleTitle}, {"waiting for the first snapshot …", stylePlain}}
-	} else {
+	case v.findingsOnly:
+		lines = append(v.summary(r), topLine{})
+		lines = append(lines, v.allFindings(r.Findings, w, h-len(lines)-1)...)
+	default:
 		lines = append(v.summary(r), topLine{})
 		if v.part == topBoth {
 			lines = append(lines, findingLines(r.Findings, w, h/4, h/2)...)
@@ -155,11 +159,16 @@ func (v *View) listed(queues []topQueueReport) []topQueueReport {
 	})
 }
 
-func queueTable(list []topQueueReport, w int) []topLine {
-	row := func(name string, style topStyle, cols ...any) topLine {
-		tail := fmt.Sprintf(queueColumns, cols...)
+// rowsOf returns a function that draws a row of w columns: a name, and then the values in a format.
+func rowsOf(format string, w int) func(name string, style topStyle, values ...any) topLine {
+	return func(name string, style topStyle, values ...any) topLine {
+		tail := fmt.Sprintf(format, values...)
 		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
 	}
+}
+
+func queueTable(list []topQueueReport, w int) []topLine {
+	row := rowsOf(queueColumns, w)
 	out := []topLine{row("QUEUE", styleHead, "DEPTH", "FULL", "PUT/s", "GET/s", "IN", "OUT")}
 	for i := range list {
 		q := &list[i]
@@ -174,10 +183,7 @@ func queueTable(list []topQueueReport, w int) []topLine {
 }
 
 func topicTable(list []topTopicReport, w int) []topLine {
-	row := func(name string, style topStyle, cols ...any) topLine {
-		tail := fmt.Sprintf(topicColumns, cols...)
-		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
-	}
+	row := rowsOf(topicColumns, w)
 	out := []topLine{row("TOPIC PUBLISHED TO", styleHead, "PUB/s", "COUNTED")}
 	for _, t := range list {
 		out = append(out, row(t.Topic, stylePlain, short(t.Rate), fmt.Sprint(t.Count)))
@@ -197,7 +203,10 @@ func (v *View) bottom() string {
 	if v.filter != "" {
 		s += ":" + v.filter
 	}
-	return s + "  t queues/topics  arrows scroll"
+	if v.findingsOnly {
+		return s + "  f back  arrows scroll"
+	}
+	return s + "  t tables  f findings  arrows scroll"
 }
 
 // short writes a rate in at most seven characters.
@@ -251,7 +260,7 @@ func clipWidth(s string, w int) string {
 		if !unicode.IsPrint(r) {
 			r = '?'
 		}
-		n := runeWidth(r)
+		n := textwrap.RuneWidth(r)
 		if used+n > w {
 			break
 		}
@@ -264,30 +273,8 @@ func clipWidth(s string, w int) string {
 // fitWidth makes a text exactly w columns wide; one that is cut ends in …
 func fitWidth(s string, w int) string {
 	c := clipWidth(s, w)
-	if textWidth(s) > w {
+	if textwrap.Width(s) > w {
 		c = clipWidth(s, w-1) + "…"
 	}
-	return c + strings.Repeat(" ", max(w-textWidth(c), 0))
-}
-
-func textWidth(s string) int {
-	n := 0
-	for _, r := range s {
-		if !unicode.IsPrint(r) {
-			r = '?'
-		}
-		n += runeWidth(r)
-	}
-	return n
-}
-
-func runeWidth(r rune) int {
-	if unicode.In(r, unicode.Mn, unicode.Me) {
-		return 0
-	}
-	switch width.LookupRune(r).Kind() {
-	case width.EastAsianWide, width.EastAsianFullwidth:
-		return 2
-	}
-	return 1
+	return c + strings.Repeat(" ", max(w-textwrap.Width(c), 0))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -172,7 +173,7 @@ func TestTopRender(t *testing.T) {
 					t.Fatalf("%dx%d: %d lines", w, h, len(lines))
 				}
 				for _, l := range lines {
-					if textWidth(l.text) > w {
+					if textwrap.Width(l.text) > w {
 						t.Fatalf("%dx%d: %q is wider", w, h, l.text)
 					}
 				}

@@ -7,10 +7,14 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
-// Text draws the view as a tree. It is safe for a terminal.
-func (v *View) Text() string {
+// Text draws the view as a tree, with one line for each finding. It is safe for a terminal.
+func (v *View) Text() string { return v.Wrapped(0) }
+
+// Wrapped is Text for a terminal with so many columns. 0 means no limit.
+func (v *View) Wrapped(columns int) string {
 	var out strings.Builder
 	indents := map[string]string{} // of what is below each queue manager
 	for i, m := range v.Managers {
@@ -30,13 +34,12 @@ func (v *View) Text() string {
 		if continues(m.Name) {
 			margin = indent + "│  "
 		}
-		fmt.Fprintln(&out, branch+textfile.Escape(m.heading()))
-		for _, line := range m.details() {
-			fmt.Fprintln(&out, margin+textfile.Escape(line))
+		out.WriteString(textwrap.Text(branch, margin+"  ", textfile.Escape(m.heading()), columns))
+		for _, d := range m.details() {
+			out.WriteString(textwrap.Text(margin+d.mark, margin+strings.Repeat(" ", textwrap.Width(d.mark)), textfile.Escape(d.text), columns))
 		}
 	}
-	fmt.Fprintf(&out, "\n%s\n", v.summary())
-	return out.String()
+	return out.String() + "\n" + textwrap.Text("", "  ", v.summary(), columns)
 }
 
 func (v *View) summary() string {
@@ -60,21 +63,27 @@ func (m *Manager) heading() string {
 	return text
 }
 
-func (m *Manager) details() (lines []string) {
+// detail is a line below a queue manager.
+type detail struct{ mark, text string }
+
+func (m *Manager) details() (lines []detail) {
 	if m.Reason != "" {
-		lines = append(lines, "? "+m.Reason)
+		lines = append(lines, detail{"? ", m.Reason})
 	}
 	if m.Partial && m.State != Partial {
-		lines = append(lines, "? you are not an administrator there, and see only what you may display")
+		lines = append(lines, detail{"? ", "you are not an administrator there, and see only what you may display"})
 	}
 	for _, link := range m.Links {
-		lines = append(lines, "→ "+link.text())
+		lines = append(lines, detail{"→ ", link.text()})
 	}
 	for _, f := range m.Findings {
-		lines = append(lines, "! "+f.text())
+		lines = append(lines, detail{"! ", f.text()})
+		for _, effect := range f.Effects {
+			lines = append(lines, detail{"  ↳ ", effect.text()})
+		}
 	}
 	for _, f := range m.Recent {
-		lines = append(lines, "· Recently: "+f.text())
+		lines = append(lines, detail{"· ", "Recently: " + f.text()})
 	}
 	return lines
 }

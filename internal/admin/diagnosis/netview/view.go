@@ -86,6 +86,9 @@ type Finding struct {
 	Name    string `json:"name"`
 	Problem string `json:"problem"`
 	Cause   string `json:"cause"`
+
+	Effects []Finding `json:"effects,omitempty"`
+	Manual  string    `json:"manual,omitempty"`
 }
 
 // Count returns the number of queue managers in a state.
