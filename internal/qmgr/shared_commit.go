@@ -140,8 +140,8 @@ func (m *Manager) commitShared(u *uow) error {
 			case !errors.Is(outcome, backend.ErrUnknown):
 				finish(outcome)
 			case b != nil:
-				m.opt.Log.Warn().Msg("the outcome of a shared unit of work is unknown; its local part is resolved at the next start. " +
-					"If it moved intra-group messages, later ones wait until then")
+				m.opt.Log.Warn().Msg("the outcome of a shared unit of work is unknown, and its local part waits for the next start. " +
+					"Restart the queue manager: if the unit moved intra-group messages, later ones wait too")
 				return
 			}
 			close(completed)

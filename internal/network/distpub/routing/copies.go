@@ -66,8 +66,7 @@ func (r *route) chooseEpoch(clustered bool, now time.Time) {
 	case !r.sharesEpoch():
 		h.Epoch = r.State.Epoch
 	case r.p.From.Cluster != "" && h.Relay && h.Epoch == 0:
-		// The member has heard of no epoch. It may be new, or its publication may have waited since before a move.
-		h.Epoch = min(r.State.Epoch, r.beforePut(now))
+		h.Epoch = r.epochForMember(now)
 	}
 	if r.p.Replay {
 		h.At, h.Entry = 0, hierarchy.Entry{}
@@ -75,6 +74,16 @@ func (r *route) chooseEpoch(clustered bool, now time.Time) {
 	if clustered && h.At == 0 && r.OlderMembers { // they share no epochs, so the put time takes their place
 		h.At = max(h.Epoch, r.beforePut(now))
 	}
+}
+
+// epochForMember stands in for a member that has heard of no epoch. Its publication may have waited since before a move, but not if
+// the member came after that move, whatever its clock says.
+func (r *route) epochForMember(now time.Time) hierarchy.Epoch {
+	linkedIn, known := r.LinkedIn[r.p.From]
+	if !known {
+		return r.State.Epoch
+	}
+	return min(r.State.Epoch, max(linkedIn, r.beforePut(now)))
 }
 
 // beforePut returns the put time as an epoch, before any change in the same millisecond.

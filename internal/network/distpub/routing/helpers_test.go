@@ -126,6 +126,10 @@ func awaiting(names string) change {
 	return func(s *situation) { s.Recovery.Active, s.Recovery.Awaited = true, peers(names) }
 }
 
+func linkedIn(member string, epoch hierarchy.Epoch) change {
+	return func(s *situation) { s.LinkedIn = map[pubsub.Peer]hierarchy.Epoch{peer(member): epoch} }
+}
+
 func removedIn(member string, epoch hierarchy.Epoch) change {
 	return func(s *situation) { s.Epochs = map[pubsub.Peer]hierarchy.Epoch{peer(member): epoch} }
 }
