@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync"
 )
 
 // Limits of one inquiry.
@@ -21,7 +22,7 @@ type Request struct {
 	Wait int      `json:"wait"`           // seconds, for the last of them
 }
 
-var managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+var managerName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`) })
 
 // Check returns why a queue manager must not act on a request.
 func (r *Request) Check(self string) error {
@@ -32,7 +33,7 @@ func (r *Request) Check(self string) error {
 		return fmt.Errorf("the path has more than %d hops", MaxHops)
 	}
 	for i, name := range r.Path {
-		if !managerName.MatchString(name) {
+		if !managerName().MatchString(name) {
 			return fmt.Errorf("%.60q is not the name of a queue manager", name)
 		}
 		if name == self || slices.Contains(r.Path[:i], name) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync"
 )
 
 // Type is the kind of a repository message.
@@ -82,17 +83,18 @@ func Decode(data []byte) (*Message, error) {
 	return m, nil
 }
 
+// These are compiled at their first use, because that takes long enough to slow the start of every command.
 var (
-	namePattern = regexp.MustCompile(`^[\w./%]{1,48}$`)
-	qmidPattern = regexp.MustCompile(`^[\w./%-]{1,80}$`)
-	keyPattern  = regexp.MustCompile(`^(C/[\w./%]{1,20}|[QT]/[\w./%]{1,48}|A/[!-~]+)$`)
+	namePattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w./%]{1,48}$`) })
+	qmidPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w./%-]{1,80}$`) })
+	keyPattern  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(C/[\w./%]{1,20}|[QT]/[\w./%]{1,48}|A/[!-~]+)$`) })
 )
 
 func (m *Message) validate() error {
 	if m.Type != Digest && m.Type != Update && m.Type != Ack {
 		return fmt.Errorf("unknown message type %.20q", m.Type)
 	}
-	if !namePattern.MatchString(m.Cluster) {
+	if !namePattern().MatchString(m.Cluster) {
 		return fmt.Errorf("invalid cluster name %.60q", m.Cluster)
 	}
 	highest := m.Rival.Version
@@ -127,11 +129,11 @@ func (c *Change) validate() error {
 }
 
 func validateSet(m Member, records Records) error {
-	if !namePattern.MatchString(m.Name) || !qmidPattern.MatchString(m.QMID) {
+	if !namePattern().MatchString(m.Name) || !qmidPattern().MatchString(m.QMID) {
 		return fmt.Errorf("invalid queue manager name %.60q or QMID %.90q", m.Name, m.QMID)
 	}
 	for i, r := range records {
-		if !keyPattern.MatchString(r.Key) || i > 0 && records[i-1].Key >= r.Key {
+		if !keyPattern().MatchString(r.Key) || i > 0 && records[i-1].Key >= r.Key {
 			return fmt.Errorf("record key %.60q is invalid or out of order", r.Key)
 		}
 	}

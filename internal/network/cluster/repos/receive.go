@@ -74,7 +74,7 @@ func (m *Machine) noticeRemoval(s *Set, mark Mark, from Contact) {
 	how := "by RESET CLUSTER"
 	if mark.Silent {
 		how = "for its silence"
-	} else if namePattern.MatchString(mark.By) {
+	} else if namePattern().MatchString(mark.By) {
 		how += " on " + mark.By
 	}
 	m.notice("%s (QMID %s) was removed %s, as reported by %s (QMID %s)", s.Name, s.QMID, how, from.Name, from.QMID)
