@@ -2,6 +2,7 @@
 package route
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -20,6 +21,8 @@ const (
 	MaxSize = 1 << 20
 	// MaxBranches limits the trace messages that follow the copies of one publication.
 	MaxBranches = 100_000
+	// maxMessage is more than any MAXMSGL allows.
+	maxMessage = 128 << 20
 )
 
 // Hop is what one queue manager did with a trace message.
@@ -32,6 +35,11 @@ type Hop struct {
 	Notes     []string `json:"notes,omitempty"`    // how a cluster chose the destination
 	Class     string   `json:"npmclass,omitempty"` // of Queue; older releases do not report it
 
+	// Storage is Shared or Temporary if Class does not decide what a restart keeps. Sized says that the path was chosen for
+	// Trace.Size. Releases up to 0.7.0 set neither.
+	Storage string `json:"storage,omitempty"`
+	Sized   bool   `json:"sized,omitempty"`
+
 	// Stalled describes the stopped and retrying channels of a transmission queue.
 	Stalled []string `json:"stalled,omitempty"`
 	// HasRoom tells qmgrd network that Queue can take its inquiry. Releases that cannot answer one never set it.
@@ -42,6 +50,12 @@ type Hop struct {
 	Copies []Copy `json:"copies,omitempty"`
 }
 
+// The values of Hop.Storage.
+const (
+	Shared    = "shared"
+	Temporary = "temporary"
+)
+
 // Copy is the route of one copy of a publication. It starts on the queue manager that makes the copy.
 type Copy struct {
 	Subscription string `json:"subscription,omitempty"` // blank if the copy is for another queue manager
@@ -50,7 +64,10 @@ type Copy struct {
 }
 
 // Target is where a route leads: a queue, or a topic string.
-type Target struct{ Queue, QMgr, Topic string }
+type Target struct {
+	Queue, QMgr, Topic string
+	Size               int // of the message that the trace stands for; 0 for a small one
+}
 
 // Trace is the route so far.
 type Trace struct {
@@ -64,6 +81,8 @@ type Trace struct {
 	// Before counts the hops before the copy that this trace follows. Budget is how many more copies may be followed.
 	Before int `json:"before,omitempty"`
 	Budget int `json:"budget,omitempty"`
+	// Size is Target.Size. Where it decides the path, blanks after the JSON make the trace message long enough.
+	Size int `json:"size,omitempty"`
 	// Passed lists the queue managers through which a report can return. One that is too old for that drops the list.
 	Passed []string `json:"passed,omitempty"`
 }
@@ -100,7 +119,7 @@ func (t Trace) Encode() []byte {
 
 // Decode reads the data of a trace message.
 func Decode(b []byte) (t Trace, err error) {
-	if len(b) > MaxSize {
+	if b = bytes.TrimRight(b, " "); len(b) > MaxSize {
 		return t, fmt.Errorf("trace is longer than %d bytes", MaxSize)
 	}
 	if err := json.Unmarshal(b, &t); err != nil {
@@ -110,5 +129,6 @@ func Decode(b []byte) (t Trace, err error) {
 		return t, fmt.Errorf("unsupported trace: version %d with %d hops", t.Version, len(t.Hops))
 	}
 	t.Before, t.Budget = min(max(t.Before, 0), MaxHops), min(t.Budget, MaxBranches)
+	t.Size = min(max(t.Size, 0), maxMessage)
 	return t, nil
 }

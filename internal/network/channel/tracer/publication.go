@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -67,7 +68,8 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 	}
 	for i, e := range puts {
 		c := route.Copy{Subscription: fmt.Sprintf("%.100s", e.Subscription)}
-		first := route.Hop{QMgr: s.m.Name(), Queue: e.Queue, Class: s.classOf(e.Queue)}
+		first := route.Hop{QMgr: s.m.Name(), Queue: e.Queue}
+		first.Class, first.Storage = s.classOf(e.Queue)
 		switch {
 		case e.Op == trace.DeadLetter:
 			first.Error = "the copy would be dead-lettered with reason " + e.Reason
@@ -75,22 +77,37 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 		case remote > t.Budget:
 			first.Error = "the route has too many branches, or has passed an older queue manager"
 		default:
-			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote, Passed: t.Passed}
+			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote, Passed: t.Passed, Size: t.Size}
 			for _, f := range run.Forwards {
 				if e.Destination == qmgr.PublicationQueue && f.QMgr == e.DestinationQMgr {
 					next.Topic, next.Header = hop.Topic, f.Header
 				}
 			}
 			branch := *s
+			branch.added = max(e.Bytes-mqi.MQXQH_CURRENT_LENGTH, 0)
 			digest := sha256.Sum256(fmt.Append(s.md.MsgID[:len(s.md.MsgID):len(s.md.MsgID)], i))
 			copy(branch.md.MsgID[:], digest[:])
 			c.ID = hex.EncodeToString(branch.md.MsgID[:])
-			first = branch.run(mover.Destination{Queue: e.Destination, QMgr: e.DestinationQMgr}.Descriptor(), next, route.Hop{})
+			first = branch.run(s.destinationOf(&e).Descriptor(), next, route.Hop{})
 		}
 		c.Hops = []route.Hop{first}
 		hop.Copies = append(hop.Copies, c)
 	}
 	return hop
+}
+
+// destinationOf returns the name by which a copy goes to another queue manager. A subscription's own name for it comes first,
+// because that may be a remote queue definition with an XMITQ.
+func (s *step) destinationOf(e *trace.Event) mover.Destination {
+	if o := s.m.Lookup(qmgr.ClassSub, e.Subscription); o != nil {
+		if d := o.Def(); d != nil {
+			named := mover.Destination{Queue: d.Get("DEST"), QMgr: strings.TrimSpace(d.Get("DESTQMGR"))}
+			if target := s.m.TraceName(named.QMgr, named.Queue); target.QName == e.Destination && target.QMgrName == e.DestinationQMgr {
+				return named
+			}
+		}
+	}
+	return mover.Destination{Queue: e.Destination, QMgr: e.DestinationQMgr}
 }
 
 func receiverOf(e *trace.Event) string {

@@ -2,6 +2,7 @@
 package tracer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // AdministratorOrigin is the ApplOriginData of the trace messages of dspmqrte. Only those learn of subscriptions: any application
@@ -26,6 +28,7 @@ type step struct {
 	options       int32
 	alternateUser string
 	md            mqi.MD
+	added         int // the bytes that a publication's copy has beyond its body and transmission header
 }
 
 // Step completes hop with what the queue or topic resolves to, and adds it to the trace. It forwards the trace if the queue
@@ -34,7 +37,7 @@ func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, option
 	if t.Returning() {
 		return t
 	}
-	s := &step{ctx, m, c, options, od.AlternateUserID, md}
+	s := &step{ctx, m, c, options, od.AlternateUserID, md, 0}
 	if od.ObjectType == mqi.MQOT_TOPIC { // an open would create the topic
 		hop.QMgr = m.Name()
 		return t.With(s.publish(od, t, hop))
@@ -57,6 +60,8 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 		return s.publish(od, t, hop)
 	case len(defs) > 0 && defs[0].Get("PUT") == "DISABLED":
 		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
+	case t.Size > 0 && od.UnknownDestCount == 0 && len(defs) > 0 && t.Size > int(defs[0].Int("MAXMSGL")):
+		hop.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
 		hop.Error = "it has gets disabled, or is at least half full"
 	case showsCopies && od.UnknownDestCount == 0 && hop.Queue == qmgr.PublicationQueue && t.Topic != "":
@@ -68,34 +73,55 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	case t.Before+len(t.Hops)+1 >= route.MaxHops:
 		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
 	default:
-		hop = s.forward(h, t, hop)
+		hop = s.forward(h, od, t, hop)
 	}
-	hop.Class = s.classOf(hop.Queue)
+	hop.Class, hop.Storage = s.classOf(hop.Queue)
 	return hop
 }
 
-func (s *step) forward(h qmgr.Handle, t route.Trace, hop route.Hop) route.Hop {
+func (s *step) forward(h qmgr.Handle, od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	md, pmo := s.md, mqi.DefaultPMO()
 	pmo.Options = mqi.MQPMO_RESOLVE_LOCAL_Q
 	if s.options&mqi.MQOO_SET_ALL_CONTEXT != 0 {
 		pmo.Options |= mqi.MQPMO_SET_ALL_CONTEXT
 	}
 	t.Passed = append(slices.Clip(t.Passed), s.m.Name())
-	hop.Forwarded, hop.Class = true, s.classOf(hop.Queue)
-	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
+	hop.Forwarded, hop.Sized = true, t.Size > 0
+	hop.Class, hop.Storage = s.classOf(hop.Queue)
+	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, s.padded(t.With(hop), od))); why != 0 {
 		hop.Forwarded, hop.Error = false, describe(why)
 	}
 	hop.Queue = cmp.Or(pmo.ResolvedQName, hop.Queue) // intra-group queuing is chosen only now
 	return hop
 }
 
-// classOf returns the NPMCLASS of a local queue. A shared queue keeps nonpersistent messages whatever its class is.
-func (s *step) classOf(queue string) string {
-	defs := s.m.Definitions(queue, objdef.ClassQueue)
-	if len(defs) == 0 || qmgr.IsShared(defs[0]) {
-		return ""
+// padded encodes a trace. If its Size is too much for intra-group queuing, so is the result.
+func (s *step) padded(t route.Trace, od *mqi.OD) []byte {
+	data, group, shared := t.Encode(), s.m.Group(), s.m.Definitions(xmitq.IGQQueue, objdef.ClassQueue)
+	if t.Size == 0 || s.md.ApplOriginData != AdministratorOrigin || group == nil || len(shared) == 0 {
+		return data
 	}
-	return defs[0].Get("NPMCLASS")
+	fits := int(shared[0].Int("MAXMSGL")) - mqi.MQXQH_CURRENT_LENGTH
+	to := s.m.TraceName(od.ObjectQMgrName, od.ObjectName).QMgrName // blank if a cluster chooses
+	if leavesGroup := to != "" && to != s.m.Name() && !slices.Contains(group.Peers(), to); leavesGroup || t.Size+s.added <= fits {
+		return data
+	}
+	return append(data, bytes.Repeat([]byte(" "), max(fits+1-len(data), 0))...)
+}
+
+// classOf returns the NPMCLASS of a local queue, and its Hop.Storage. A shared queue keeps nonpersistent messages whatever its
+// class is.
+func (s *step) classOf(queue string) (class, storage string) {
+	switch defs := s.m.Definitions(queue, objdef.ClassQueue); {
+	case len(defs) == 0:
+		return "", ""
+	case qmgr.IsShared(defs[0]):
+		return "", route.Shared
+	case defs[0].Get("DEFTYPE") == "TEMPDYN":
+		return defs[0].Get("NPMCLASS"), route.Temporary
+	default:
+		return defs[0].Get("NPMCLASS"), ""
+	}
 }
 
 func describe(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", rc, rc.Name()) }
