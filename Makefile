@@ -30,10 +30,11 @@ help: ## list the main targets
 help-all: ## list every target
 	@$(call list_targets,[a-z0-9-]+)
 
-build: ## build bin/qmgrd and bin/runmqsc
+build: ## build qmgrd, runmqsc and the MQ commands in bin
 	@mkdir -p $(BIN)
 	$(BUILD) -o $(BIN)/qmgrd ./cmd/qmgrd
 	$(BUILD) -o $(BIN)/runmqsc ./cmd/runmqsc
+	@if [ "$$($(GO) env GOOS GOARCH)" = "$$($(GO) env GOHOSTOS GOHOSTARCH)" ]; then $(BIN)/qmgrd links $(BIN); fi
 
 # Both run three queue managers on loopback, in a temporary directory.
 demo: build ## show the topic tree, NPMCLASS, the system queues, intra-group queuing and aggregation

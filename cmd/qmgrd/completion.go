@@ -64,7 +64,11 @@ func managerNames(c *cobra.Command, prefix string) []string {
 		return nil
 	}
 	names, _ := paths.List(dir) // completion has no way to report an error
-	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
+	return withPrefix(names, prefix)
+}
+
+func withPrefix(words []string, prefix string) []string {
+	return slices.DeleteFunc(words, func(word string) bool { return !strings.HasPrefix(word, prefix) })
 }
 
 // queueNames offers SYSTEM queues only after the first letter.

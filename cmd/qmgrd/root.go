@@ -37,12 +37,14 @@ func newRoot(e *cli.Env) *cobra.Command {
 		Use:   "qmgrd",
 		Short: "a queue manager for unchanged MQ programs and MQSC scripts",
 		Long: "qmgrd runs queue managers for unchanged MQ client applications and MQSC scripts.\n" +
+			"The manual is built in: qmgrd help index lists its pages, and qmgrd help WORD searches it.\n" +
 			"Exit codes: 0 success, 10 the queue manager rejected a request, 20 the command could not run.",
 		Example: cli.Examples(
 			"qmgrd start QM1 --create --detach",
 			"echo 'DEFINE QLOCAL(ORDERS)' | runmqsc QM1",
 			"echo hello | qmgrd put QM1 ORDERS",
-			"qmgrd get QM1 ORDERS"),
+			"qmgrd get QM1 ORDERS",
+			"qmgrd help getting-started"),
 		Version:      daemon.Version,
 		SilenceUsage: true, SilenceErrors: true,
 	}
@@ -93,6 +95,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		restore.MarkRestoredCommand(e),
 	)
 	c.AddCommand(linksCommand(e), setupMQMCommand(e), control.VersionCommand(e))
+	c.SetHelpCommand(helpCommand(e))
 	addCompletion(c)
 	return c
 }

@@ -216,10 +216,29 @@ test('the whole network shows a fault beyond a partner, by keyboard and in the d
   await page.route('**/qmgrd/network', route => route.continue({ url: `${route.request().url()}?wait=30` }), { times: 1 });
   await tabTo('button:text-is("Ask again")');
   await enter();
-  await see(page, '[aria-label="Queue managers"] tr', 'parent of SHOP', 'problem', 'DEPOT: HUB.DEPOT', '2 waiting, oldest', MARKUP);
+  await see(page, '[aria-label="Queue managers"] tr', 'parent of SHOP', 'problem', 'DEPOT: HUB.DEPOT', '2 waiting, oldest');
+  await see(page, '[aria-label="Findings of HUB"] .finding', 'No consumer', MARKUP);
+  await see(page, '[aria-label="Findings of HUB"] .finding:has([aria-label=Effects] :text("queue DEPOT"))', 'Stopped', 'channel HUB.DEPOT');
   await see(page, '.whole-network .state-unknown', 'DEPOT', 'channel HUB.DEPOT is STOPPED');
   await see(page, '.whole-network .bad', 'STOPPED · 2');
   assert.equal(await page.locator('#injected').count(), 0);
+});
+
+test('a finding leads to its section of the manual, which can be searched', async () => {
+  await page.locator('.finding', { hasText: 'channel HUB.DEPOT' }).getByText('Help').click();
+  await see(page, 'article h2:focus', 'Troubleshooting');
+  await page.keyboard.press('/');
+  await page.keyboard.insertText('2035');
+  await see(page, 'section', 'MQRC_NOT_AUTHORIZED', 'grant the missing authority');
+  await page.locator('[type=search]').fill(MARKUP);
+  await see(page, '[role=status]', '0 sections');
+  await page.locator('[type=search]').fill('fan out');
+  await page.getByRole('link', { name: 'Aggregate replies: Fan out' }).click();
+  await see(page, 'article h2:focus', 'Fan out');
+  await page.waitForFunction(() => document.querySelector('article')?.querySelector('img')?.naturalWidth);
+  await page.keyboard.press('?');
+  await see(page, 'article h1', 'The qmgrd manual');
+  await open(page, 'network');
 });
 
 test('an idle receiver is drawn with its last partner', async () => {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
@@ -40,6 +41,8 @@ type Options struct {
 	ResetDefaults bool
 	// InstallPath returns a directory whose bin holds the commands under their MQ names. It may be nil.
 	InstallPath func() string
+	// Manual is what the console and runmqsc show. It may be nil.
+	Manual *manual.Manual
 
 	// Standby permits a second instance on the same directory, and makes this one the standby if another is active (strmqm -x).
 	Standby bool

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"net"
 	"os"
 	"slices"
 	"time"
@@ -59,10 +60,23 @@ func (d *daemon) alive() bool {
 	}
 }
 
+// consoleURL returns an address at which a browser on this machine finds the console, or "".
+func (d *daemon) consoleURL() string {
+	host, port, err := net.SplitHostPort(d.httpAddr)
+	if err != nil {
+		return ""
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		host = "localhost"
+	}
+	scheme := map[bool]string{false: "https", true: "http"}[d.opt.HTTPInsecure]
+	return scheme + "://" + net.JoinHostPort(host, port) + "/console/"
+}
+
 // statusNow is what status shows.
 func (d *daemon) statusNow() api.Status {
 	st := api.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(),
-		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}, HTTP: d.httpAddr}
+		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}, HTTP: d.httpAddr, Console: d.consoleURL()}
 	for _, b := range d.listeners.Bound() {
 		st.Listeners = append(st.Listeners, api.Listener(b))
 	}

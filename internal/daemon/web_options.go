@@ -37,7 +37,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.CheckCertificate, o.SecurityFindings, o.Users = d.security.keys.Recheck, d.security.checkSecurity, d.security.storedUsers()
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
-	o.Examiner = d.examiner()
+	o.Examiner, o.Manual = d.examiner(), d.opt.Manual
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
 	o.Changes, o.Trace = d.changes, &d.traces
 	o.LoopbackAdmin, o.Test = loopbackAdmin, d.testControls()

@@ -100,7 +100,7 @@ func describeConsumers(consumers []qmgr.Consumer, admin bool) string {
 // whyUnread says why a queue has no consumer. more is the number of messages that are about to be put.
 func whyUnread(m *qmgr.Manager, q *qmgr.Queue, d *qmgr.Def, more int) string {
 	const text = "no application has it open for input"
-	if s := ownerOf(m, d.Name); s != nil && s.Conn() == "" {
+	if s := OwnerOf(m, d.Name); s != nil && s.Conn() == "" && strings.HasPrefix(d.Name, managedDurable) {
 		return text + ": " + describeUnused(m, s, q.LastGet())
 	}
 	if why := q.TriggerObstacle(more); why != discard.None && (more == 0 || why != discard.TriggerUnanswered) {
@@ -124,9 +124,18 @@ func triggerSettings(d *qmgr.Def, why discard.Reason) string {
 	return strings.Join(keywords, " ")
 }
 
-// ownerOf returns the durable subscription whose managed queue this is, or nil. The queue's name ends with the end of the SUBID.
-func ownerOf(m *qmgr.Manager, queue string) *pubsub.Sub {
-	serial, managed := strings.CutPrefix(queue, "SYSTEM.MANAGED.DURABLE.")
+// The names of managed queues begin with these.
+const (
+	managedDurable    = "SYSTEM.MANAGED.DURABLE."
+	managedNondurable = "SYSTEM.MANAGED.NDURABLE."
+)
+
+// OwnerOf returns the subscription whose managed queue this is, or nil. The queue's name ends with the end of the SUBID.
+func OwnerOf(m *qmgr.Manager, queue string) *pubsub.Sub {
+	serial, managed := strings.CutPrefix(queue, managedDurable)
+	if !managed {
+		serial, managed = strings.CutPrefix(queue, managedNondurable)
+	}
 	if !managed {
 		return nil
 	}

@@ -30,8 +30,8 @@ func (e *Examiner) NextHop(queue, destination string) string {
 	case destination:
 		return fmt.Sprintf("channel %s is connected to %s at %s; qmgrd explain there shows the rest", name, partner, address)
 	default:
-		return fmt.Sprintf("channel %s is connected to %s at %s, not to %s; unless %[2]s is to forward the message or has an alias of "+
-			"that name, correct CONNAME, RQMNAME or XMITQ", name, partner, address, destination)
+		return fmt.Sprintf("channel %s is connected to %s at %s, not to %s, so %[2]s must forward the message or have an alias of "+
+			"that name", name, partner, address, destination)
 	}
 }
 

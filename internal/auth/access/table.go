@@ -79,7 +79,7 @@ var Commands = []Row{
 // Routes has a row for every pattern of the HTTP server. vN is any version of the REST API.
 var Routes = []Row{
 	row(Public, 0, "GET /{$}|/healthz|/readyz|/console/{$}|/ibmmq/console/{$}|/console/login/{file}", "POST "+rest+"/login"),
-	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}"),
+	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}", "GET /qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr", "GET "+rest+"/admin/qmgr/{qm}",
 		"GET "+rest+"/admin/installation", "GET "+rest+"/admin/installation/{name}"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr/{qm}/queue", "GET "+rest+"/admin/qmgr/{qm}/queue/{q}"),
@@ -96,7 +96,7 @@ var Routes = []Row{
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes|/qmgrd/explain",
-		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy",
+		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
 		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/diff|/qmgrd/drift|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 

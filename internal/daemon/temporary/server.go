@@ -17,6 +17,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
@@ -58,6 +59,7 @@ type Options struct {
 	Dev        bool // adds the developer objects; needs Standalone
 	Log        io.Writer
 	LogLevel   zerolog.Level
+	Manual     *manual.Manual // as daemon.Options.Manual
 	// Exit, if set, ends the process for a preemptive stop that takes too long. The data has been deleted by then.
 	Exit func(code int)
 }
@@ -142,7 +144,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	s.ConnName = fmt.Sprintf("%s(%d)", s.Host, s.Port)
 	temporary := daemon.Temporary{Confined: o.Standalone, Setup: clientSetup, Restart: s.restartInBackground}
 	s.options = daemon.Options{Name: s.QueueManager, DataDir: s.Data, Listen: s.Address, Scripts: o.Scripts, Lenient: o.Lenient,
-		FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
+		Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
 			if o.Exit != nil {
 				_ = s.dir.remove() // the next server removes what is left
 				o.Exit(code)

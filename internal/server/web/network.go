@@ -32,10 +32,14 @@ type Network interface {
 // RemoteFunc runs a command on another queue manager. The output is in the reply's Text.
 type RemoteFunc func(ctx context.Context, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply
 
+func errNoNetwork() error {
+	return exchange.Refuse("MQWB9110E", "this queue manager has no channels or listeners")
+}
+
 func (s *Server) needsNetwork(next exchange.Handler) exchange.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if s.opt.Network == nil {
-			return exchange.Refuse("MQWB9110E", "this queue manager has no channels or listeners")
+			return errNoNetwork()
 		}
 		return next(w, r)
 	}
@@ -63,17 +67,25 @@ func (s *Server) postRoute(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c, err := s.commandSession(r, "dspmqrte")
-	if err != nil {
-		return err
-	}
-	defer exchange.Leave(r, c)
 	q := r.URL.Query()
-	trace, err := s.opt.Network.Trace(r.Context(), c, route.Target{Queue: q.Get("queue"), QMgr: q.Get("qmgr"), Topic: q.Get("topic")}, wait)
+	trace, err := s.traceRoute(r, route.Target{Queue: q.Get("queue"), QMgr: q.Get("qmgr"), Topic: q.Get("topic")}, wait)
 	if err == nil {
 		exchange.WriteJSON(w, http.StatusOK, trace)
 	}
 	return err
+}
+
+// traceRoute sends a trace message with the authority of the caller.
+func (s *Server) traceRoute(r *http.Request, target route.Target, wait time.Duration) (route.Trace, error) {
+	if s.opt.Network == nil {
+		return route.Trace{}, errNoNetwork()
+	}
+	c, err := s.commandSession(r, "dspmqrte")
+	if err != nil {
+		return route.Trace{}, err
+	}
+	defer exchange.Leave(r, c)
+	return s.opt.Network.Trace(r.Context(), c, target, wait)
 }
 
 // postNetwork serves qmgrd network, the shell and the console. It is a POST because it sends messages.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
@@ -85,6 +86,8 @@ type Options struct {
 	FlowAdmin FlowAdmin
 	// Examiner serves qmgrd top, qmgrd explain and the findings of the console. It is required with Manager.
 	Examiner *diagnosis.Examiner
+	// Manual is for the console and runmqsc. It may be nil.
+	Manual *manual.Manual
 	// Diff serves qmgrd diff. It may be nil.
 	Diff *diff.Service
 	// Changes and Trace are those of the Manager. They may be nil.
@@ -197,7 +200,8 @@ func (s *Server) routes() http.Handler {
 	mux, handle := s.newMux(s.ruleOf)
 	s.signIn.Routes(handle)
 	messaging.New(messaging.Options{Manager: s.opt.Manager, Clock: s.opt.Clock, Log: s.log,
-		Name: s.opt.Name, Store: s.opt.Store, Changes: s.opt.Changes, Examiner: s.opt.Examiner}).Routes(handle)
+		Name: s.opt.Name, Store: s.opt.Store, Changes: s.opt.Changes, Examiner: s.opt.Examiner, Trace: s.traceRoute}).Routes(handle)
+	s.manualRoutes(handle)
 	for _, base := range exchange.RESTBases {
 		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.viaGateway(s.postMQSC))
 		handle("GET "+base+"/admin/qmgr", s.getQmgr)

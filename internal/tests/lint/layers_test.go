@@ -21,7 +21,7 @@ var layers = []string{
 	"internal/qmgr internal/client",
 	"internal/pubsub internal/auth internal/flowdef",
 	"internal/store internal/mqsc internal/wire internal/xmitq",
-	"internal/mqi internal/base internal/version packaging/systemd",
+	"internal/mqi internal/base internal/version packaging/systemd docs",
 }
 
 // Commands use the HTTP server through its API, so that they do not link it.
@@ -37,7 +37,8 @@ var barred = map[string]string{
 	"internal/qmgr/index":    "internal/base/clock internal/base/vfs internal/base/invariants internal/base/obs",
 	"internal/client":        "internal/qmgr internal/store internal/server/web",
 	"internal/client/libmqm": "internal/qmgr internal/store internal/server/web internal/daemon",
-	"cmd/runmqsc":            "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
+	"cmd/runmqsc":            "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq docs",
+	"internal":               "docs",
 
 	"internal/network/distpub/routing":  effects,
 	"internal/network/distpub/recovery": effects,
@@ -53,6 +54,7 @@ var only = map[string]string{
 	"github.com/go-jose/go-jose":          "internal/auth/token internal/tests/authtest",
 	"go.etcd.io/bbolt":                    "internal/store internal/network/group/sharing/node",
 	"github.com/spf13/cobra":              "cmd/",
+	"github.com/gomarkdown/markdown":      "internal/admin/manual",
 	"github.com/chzyer/readline":          "cmd/",
 	"github.com/prometheus/client_golang": "internal/base/obs internal/server/web",
 	"go.opentelemetry.io":                 "internal/daemon/spans",

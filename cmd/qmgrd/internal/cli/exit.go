@@ -64,6 +64,7 @@ func (e *Env) Report(name string, err error) int {
 		code = ExitRefused
 	}
 	fmt.Fprintf(e.Stderr, "%s: %s\n", name, textfile.EscapeLines(e.withOwnerHint(err)))
+	e.hintRemedy(err)
 	return code
 }
 

@@ -75,13 +75,13 @@ func (e *Env) PrintsToTerminal() bool {
 
 // Columns returns the width of the terminal that is standard output, or 0.
 func (e *Env) Columns() int {
-	columns, _ := e.screenSize()
+	columns, _ := screenSize(e.Stdout)
 	return columns
 }
 
-func (e *Env) screenSize() (columns, rows int) {
-	if f, ok := e.Stdout.(*os.File); ok && e.PrintsToTerminal() {
-		columns, rows, _ = readline.GetSize(int(f.Fd())) // not positive if it has no size
+func screenSize(w io.Writer) (columns, rows int) {
+	if f, ok := w.(*os.File); ok {
+		columns, rows, _ = readline.GetSize(int(f.Fd())) // not positive unless it is a terminal with a size
 	}
 	return max(columns, 0), max(rows, 0)
 }

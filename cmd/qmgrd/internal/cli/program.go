@@ -60,7 +60,7 @@ var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd c
 // Main runs the program, and returns its exit code.
 func (prog *Program) Main(e *Env, args []string) int {
 	if slices.ContainsFunc(args, prog.asksForHelp) {
-		fmt.Fprintf(e.Stdout, "usage: %s\n\n%s\n\n%s", prog.Usage, prog.Help, helpEnvironment)
+		fmt.Fprint(e.Stdout, prog.HelpText())
 		return ExitDone
 	}
 	p, err := prog.Parse(e, args)
@@ -80,6 +80,11 @@ func (prog *Program) Main(e *Env, args []string) int {
 		fmt.Fprintf(e.Stderr, "usage: %s\n", prog.Usage)
 	}
 	return code
+}
+
+// HelpText is what --help prints.
+func (prog *Program) HelpText() string {
+	return fmt.Sprintf("usage: %s\n\n%s\n\n%s", prog.Usage, prog.Help, helpEnvironment)
 }
 
 // asksForHelp includes -h, unless that is a flag of the program.

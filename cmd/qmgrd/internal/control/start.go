@@ -47,9 +47,9 @@ func StartCommand(e *cli.Env) *cobra.Command {
 			"accepts connections, and logs to standard error. SIGINT requests a quiesced shutdown, SIGTERM an immediate\n" +
 			"shutdown, and a second signal a preemptive shutdown.\n\n" +
 			"QM defaults to $MQ_QMGR_NAME, which is created if necessary (for containers). --dev creates the objects and\n" +
-			"users that tutorials assume, and runs the scripts in /etc/mqm; see docs/dev-setup.md.\n\n" +
+			"users that tutorials assume, and runs the scripts in /etc/mqm; see qmgrd help dev-setup.\n\n" +
 			"--temporary runs a new queue manager for tests, on free loopback ports and without passwords. It prints its\n" +
-			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see docs/testing.md.\n" +
+			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see qmgrd help testing.\n" +
 			"With --dev and a loopback --listen, it serves tests that were written for IBM's developer image.",
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.temporary {
@@ -136,8 +136,9 @@ func start(e *cli.Env, f startFlags) error {
 	defer signals.Release()
 	ctx, cancel := context.WithCancel(e.Ctx)
 	defer cancel()
+	atTerminal := e.PrintsToTerminal() && parent == nil
 	e.OutliveReaders()
-	f.opt.Log = e.Stderr
+	f.opt.Log, f.opt.Manual = e.Stderr, cli.Manual()
 	f.opt.Exit = func(code int) { e.Flush(); os.Exit(code) }
 	f.opt.InstallPath = sync.OnceValue(func() string { return e.InstallPath(f.opt.DataDir) })
 	f.opt.StandbyLog = e.Stderr
@@ -178,6 +179,8 @@ func start(e *cli.Env, f startFlags) error {
 		f.opt.Log = log
 	}
 	started := false
+	var announcing sync.WaitGroup // the status is not available until Ready has returned
+	defer func() { cancel(); announcing.Wait() }()
 	f.opt.Ready = func() {
 		started = true
 		if parent != nil {
@@ -186,6 +189,13 @@ func start(e *cli.Env, f startFlags) error {
 		}
 		e.Flush()
 		fmt.Fprintln(e.Stdout, "ready")
+		if atTerminal {
+			announcing.Go(func() {
+				if st, err := qmdir.StatusOf(ctx, f.opt.DataDir, f.opt.Name); err == nil {
+					printAddresses(e.Stdout, st)
+				}
+			})
+		}
 	}
 	f.opt.OpenGroup = group.Open
 	if resident && parent == nil {
@@ -275,6 +285,9 @@ func printWarnings(e *cli.Env, f startFlags, err error) error {
 		return err
 	}
 	st, err := qmdir.StatusOf(e.Ctx, f.opt.DataDir, f.opt.Name)
+	if err == nil && !f.asMQ && e.PrintsToTerminal() {
+		printStarted(e.Stdout, st)
+	}
 	if users, err := qmdir.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
 		st.Warnings = append(st.Warnings, daemon.DevHints(paths.Dir(f.opt.DataDir, f.opt.Name), users)...)
 	}

@@ -66,6 +66,9 @@ func printStatuses(e *cli.Env, list []api.Status) {
 			fmt.Fprint(e.Stdout, nativeHAFields(st.NativeHA, func(word string) string { return word }))
 		}
 		fmt.Fprintln(e.Stdout)
+		if e.PrintsToTerminal() {
+			printAddresses(e.Stdout, st)
+		}
 		printStatusWarnings(e, st)
 	}
 }

@@ -66,7 +66,7 @@ func startTemporary(e *cli.Env, c *cobra.Command, args []string, f startFlags) e
 	defer stop()
 	e.OutliveReaders()
 	server, err := temporary.Start(ctx, temporary.Options{Name: name, Scripts: f.opt.Scripts, Lenient: f.opt.Lenient, Standalone: true,
-		Dev: f.opt.Dev, Listen: f.opt.Listen, Log: e.Stderr, LogLevel: level, Exit: func(code int) { e.Flush(); os.Exit(code) }})
+		Manual: cli.Manual(), Dev: f.opt.Dev, Listen: f.opt.Listen, Log: e.Stderr, LogLevel: level, Exit: func(code int) { e.Flush(); os.Exit(code) }})
 	if ctx.Err() != nil && (errors.Is(err, daemon.ErrCancelled) || errors.Is(err, context.Canceled)) {
 		return nil
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -22,15 +24,21 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "explain QM [QUEUE]", Short: "show what a put or a publication would do, and why",
 		Example: cli.Examples(
 			"qmgrd explain QM1 ORDERS --user app --persistent",
+			"qmgrd explain QM1 ORDERS --route --size 100000",
 			"qmgrd explain QM1 --topic prices/apples --property region=north"),
 		Long: "Show how the name resolves, which authority records decide, which queues would get the message, and which\n" +
 			"subscriptions would not. Nothing is changed. The command needs an administrator.\n" +
-			"It exits with 10 if the put would fail.",
+			"All of that is about QM alone. --route also follows the message through other queue managers, as dspmqrte does,\n" +
+			"and ends with the queues on the way that are not NPMCLASS(HIGH).\n" +
+			"It exits with 10 if the put would fail, or if --route cannot follow the whole way.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			request.Queue = cmp.Or(args[1:]...)
 			if (request.Queue == "") == (request.Topic == "") {
 				return errors.New("name either a queue or a topic string with --topic")
+			}
+			if c.Flags().Changed("wait") && (!request.Route || request.Wait == 0) {
+				return errors.New("--wait needs --route, and at least 1 second")
 			}
 			if _, err := proptext.ParseAssignments(request.Properties); err != nil {
 				return err
@@ -54,6 +62,8 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&persistent, "persistent", false, "a persistent message; --persistent=false for a nonpersistent one (default: as DEFPSIST says)")
 	c.Flags().UintVar(&request.Size, "size", 0, "the length of the body in `bytes`")
 	c.Flags().StringArrayVar(&request.Properties, "property", nil, "a property of the message, as `NAME[:TYPE]=VALUE`; may be repeated")
+	c.Flags().BoolVar(&request.Route, "route", false, "follow the message to its last queue, with a trace message that is not delivered")
+	c.Flags().UintVar(&request.Wait, "wait", 0, "how many `seconds` --route waits for other queue managers (default 10)")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }
@@ -63,9 +73,10 @@ func printExplanation(e *cli.Env, result *explain.Result, asJSON bool) (err erro
 		err = e.PrintJSON(result, "  ")
 	}
 	for i := 0; i < len(result.Steps) && !asJSON && err == nil; i++ {
-		_, err = fmt.Fprintf(e.Stdout, "%-10s %s\n", result.Steps[i].Stage, textfile.Escape(result.Steps[i].Text))
+		stage := fmt.Sprintf("%-10s ", result.Steps[i].Stage)
+		_, err = fmt.Fprint(e.Stdout, textwrap.Text(stage, strings.Repeat(" ", len(stage)), textfile.Escape(result.Steps[i].Text), e.Columns()))
 	}
-	if err == nil && result.Reason != 0 {
+	if err == nil && (result.Reason != 0 || result.Route != nil && !result.Route.Complete) {
 		return &cli.ExitError{Code: cli.ExitRefused}
 	}
 	return err

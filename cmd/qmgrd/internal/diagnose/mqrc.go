@@ -21,6 +21,7 @@ var Mqrc = &cli.Program{
 	Run:        mqrc,
 	Help: `Name a reason code, or explain an AMQ message.
 
+At a terminal it adds the remedy, and qmgrd help CODE finds more in the manual.
 It exits with 1 if the code or message is unknown. -r and -m are accepted, but the form
 of the argument decides what it is.
 
@@ -61,6 +62,7 @@ func mqrc(e *cli.Env, p *cli.Parsed) error {
 	for _, name := range names {
 		fmt.Fprintf(e.Stdout, "%10d  0x%08x  %s\n", number, uint32(number), name)
 	}
+	printFacts(e, strconv.Itoa(int(number)))
 	return nil
 }
 
@@ -79,6 +81,19 @@ func amq(e *cli.Env, id string) error {
 		fmt.Fprintf(e.Stdout, "\n%s: %s\nACTION: %s\n", id, n.Explanation, n.Action)
 	} else if !found {
 		return cli.WithCode(1, fmt.Errorf("unknown message %s", id))
+	} else {
+		printFacts(e, id)
 	}
 	return nil
+}
+
+// printFacts adds, at a terminal, what the manual says about a code.
+func printFacts(e *cli.Env, word string) {
+	if !e.PrintsToTerminal() {
+		return
+	}
+	if code := cli.Manual().Code(word); code != nil && len(code.Facts) > 0 {
+		code.Title = ""
+		fmt.Fprint(e.Stdout, code.Text(e.Columns()))
+	}
 }

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/network/channel/routeview"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -82,17 +81,8 @@ func printRoute(e *cli.Env, hops []route.Hop, indent, origin string) (err error)
 		}
 		err = errors.Join(err, printRoute(e, c.Hops, indent+"      ", origin))
 	}
-	switch {
-	case last.Error != "":
-		return errors.Join(err, fmt.Errorf("the route ends on %s: %s", escaped(last.QMgr), escaped(last.Error)))
-	case last.Forwarded:
-		err = fmt.Errorf("no report from beyond %s: check the channel or intra-group agent that serves its queue %s, and the route back to %s",
-			escaped(last.QMgr), escaped(last.Queue), origin)
-		if len(last.Stalled) > 0 {
-			err = fmt.Errorf("%w; on %s, %s", err, escaped(last.QMgr), escaped(strings.Join(last.Stalled, ", ")))
-		}
-	case indent != "" && last.Queue == qmgr.PublicationQueue && last.Topic == "":
-		return fmt.Errorf("the route is not known beyond %s: it, or a queue manager before it, is too old to follow a publication", escaped(last.QMgr))
+	if gap := routeview.Gap(last, origin, indent != ""); gap != "" {
+		err = errors.Join(err, errors.New(escaped(gap)))
 	}
 	return err
 }

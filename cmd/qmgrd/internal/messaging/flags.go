@@ -29,6 +29,8 @@ type messageFlags struct {
 	raw        bool
 	format     string
 	properties []string
+
+	showsTopic bool // before the body of each publication
 }
 
 // check looks at what was typed before anything is asked of a queue manager.

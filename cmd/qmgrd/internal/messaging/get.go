@@ -43,7 +43,10 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			}
 			n, err := cl.Get(e.Ctx, request, func(line []byte, m *api.Message) error { return printMessage(e, line, m, f) })
 			if err != nil {
-				return err
+				return withOtherCase(e, cl, args[1], err)
+			}
+			if n == 0 && f.count == 0 && e.PrintsToTerminal() {
+				e.Hint("No message is available on %s.", args[1])
 			}
 			if n < f.count {
 				return cli.WithCode(cli.ExitRefused, fmt.Errorf("%d of %d messages received from %s", n, f.count, args[1]))
@@ -79,6 +82,9 @@ func printMessage(e *cli.Env, line []byte, m *api.Message, f messageFlags) error
 	}
 	if !f.file {
 		b = append(b, '\n')
+	}
+	if prefix := topicPrefix(m.Properties["MQTopicString"], f); prefix != nil {
+		b = append(prefix, b...)
 	}
 	_, err := e.MessageOutput(false).Write(b)
 	return err

@@ -33,6 +33,7 @@ func PublishCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			announceInput(e, f)
 			return send(e, cl.Publish, api.PutRequest{Topic: args[1], Retain: retain, Descriptor: f.describe(c)}, f)
 		}}
 	c.Flags().BoolVar(&retain, "retain", false, "retain the last line for later subscribers")
@@ -54,6 +55,7 @@ func SubscribeCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "subscribe QM TOPIC", Short: "print a line for each publication to a topic string",
 		Example: cli.Examples("qmgrd subscribe QM1 'prices/#'", "qmgrd subscribe QM1 'prices/#' --durable --name WATCH --wait 5"),
 		Long: "Prints a line for each publication. TOPIC may contain wildcards: + matches one level, # any number.\n" +
+			"At a terminal, each line begins with its topic string.\n" +
 			"With --durable the subscription is created or resumed, and remains after the command exits.",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -62,6 +64,10 @@ func SubscribeCommand(e *cli.Env) *cobra.Command {
 			}
 			if durable && name == "" {
 				return errors.New("--durable needs the subscription's --name")
+			}
+			f.showsTopic = e.PrintsToTerminal() && f.converts()
+			if f.showsTopic && !c.Flags().Changed("wait") {
+				e.Hint("Waiting for publications to %s. Ctrl-C ends.", args[1])
 			}
 			if r.on() {
 				wait := mq.Forever

@@ -36,7 +36,8 @@ func PutCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return send(e, cl.Put, api.PutRequest{Queue: args[1], Descriptor: f.describe(c)}, f)
+			announceInput(e, f)
+			return withOtherCase(e, cl, args[1], send(e, cl.Put, api.PutRequest{Queue: args[1], Descriptor: f.describe(c)}, f))
 		}}
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")

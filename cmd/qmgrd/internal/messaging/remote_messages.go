@@ -72,6 +72,7 @@ func remotePut(e *cli.Env, c *cobra.Command, r *remoteFlags, qm string, f messag
 	p := &remotePutter{e: e, ctx: e.Ctx, c: conn, json: f.json, m: m, props: props}
 	p.put, err = what.open(e.Ctx, conn)
 	if err == nil {
+		announceInput(e, f)
 		err = readMessages(e.Stdin, f, p.one, p.commit)
 	}
 	interrupted := errors.Is(err, mq.ConnectionBroken) || errors.Is(err, mq.CallInterrupted)
@@ -312,6 +313,9 @@ func (t *remoteTaker) print(m *mq.Message) error {
 	}
 	if !t.f.file {
 		body = append(body, '\n')
+	}
+	if t.f.showsTopic {
+		body = append(topicPrefix(jsonMessage(m).Properties["MQTopicString"], t.f), body...)
 	}
 	_, err := t.e.EscapeOnTerminal(t.out, false).Write(body)
 	return err

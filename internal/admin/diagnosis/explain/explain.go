@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -23,6 +24,7 @@ type Request struct {
 	MD                 mqi.MD
 	Body               []byte
 	Properties         []mqi.Property // those in Body, for hints
+	FollowsRoute       bool           // the caller adds the route
 }
 
 // Result is the answer of qmgrd explain.
@@ -33,7 +35,22 @@ type Result struct {
 	Remedy       string        `json:"remedy,omitempty"`
 	Destinations []Destination `json:"destinations"`
 	Excluded     []Exclusion   `json:"excluded"`
-	Steps        []Step        `json:"steps"` // all of the above in words, with name resolution and authority
+	Steps        []Step        `json:"steps"`           // all of it in words, with name resolution and authority
+	Route        *Route        `json:"route,omitempty"` // with --route, if the put would succeed
+}
+
+// Route is the way of the message through all queue managers. Package routeview fills it.
+type Route struct {
+	Complete bool         `json:"complete"` // every queue on the way is known, with its class
+	Queues   []RouteQueue `json:"queues"`
+	NotHigh  []RouteQueue `json:"notHigh"`
+}
+
+// RouteQueue is a queue on which the message can wait.
+type RouteQueue struct {
+	QMgr  string `json:"qmgr"`
+	Queue string `json:"queue"`
+	Class string `json:"npmclass"` // in effect: HIGH for a shared queue, and NORMAL for a temporary one. Blank if it is unknown
 }
 
 // Destination is a local queue that would hold the message.
@@ -45,7 +62,7 @@ type Destination struct {
 	RemoteQMgr      string `json:"remoteQmgr,omitempty"`
 	DeadLetter      bool   `json:"deadLetter,omitempty"`
 	Persistent      bool   `json:"persistent"`
-	SurvivesRestart bool   `json:"survivesRestart"`
+	SurvivesRestart bool   `json:"survivesRestart"` // of this queue manager
 }
 
 // Exclusion is a subscription to the topic that would get no copy.
@@ -114,6 +131,10 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 	x.addOutlook()
 	if rc == 0 {
 		x.addNetworkOutlook()
+	}
+	if !req.FollowsRoute && slices.ContainsFunc(x.Destinations, func(d Destination) bool { return d.RemoteQueue != "" && !d.DeadLetter }) {
+		x.add(outlook, "the message leaves %s, and all of this is about %[1]s alone; --route follows it, and names the queues that "+
+			"would lose it at a restart", m.Name())
 	}
 	x.addHints(rc)
 	switch {
@@ -253,17 +274,17 @@ func (x *explanation) addNextHop(put *trace.Event) {
 	}
 }
 
-// survival says whether a message on a queue outlives a restart.
+// survival says whether a message on a queue outlives a restart of this queue manager.
 func survival(queue *qmgr.Def, persistent bool) (bool, string) {
 	switch {
 	case queue == nil, queue.Get("DEFTYPE") == "TEMPDYN":
 		return false, "lost at a restart, because the queue is temporary"
 	case persistent:
-		return true, "survives a restart, because it is persistent"
+		return true, "survives a restart of this queue manager, because it is persistent"
 	case qmgr.IsShared(queue):
 		return true, "nonpersistent, but survives a restart of this member, because the queue is shared"
 	case queue.Get("NPMCLASS") == "HIGH":
-		return true, "nonpersistent, but survives a clean restart, because the queue has NPMCLASS(HIGH)"
+		return true, "nonpersistent, but survives a clean restart of this queue manager, because the queue has NPMCLASS(HIGH)"
 	}
 	return false, "lost at a restart, because it is nonpersistent and the queue has NPMCLASS(NORMAL)"
 }

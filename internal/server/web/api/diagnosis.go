@@ -49,12 +49,20 @@ type ExplainRequest struct {
 	Queue, QMgr, Topic string
 	User               string // blank for the caller
 	Size               uint
+	Route              bool // also follow the message to other queue managers
+	Wait               uint // seconds for that; 0 for the default
 	Descriptor
 }
 
 // Explain says what a put would do, and why.
 func (c *Client) Explain(ctx context.Context, r ExplainRequest) (*explain.Result, error) {
 	query := url.Values{"queue": {r.Queue}, "qmgr": {r.QMgr}, "topic": {r.Topic}, "user": {r.User}, "size": {fmt.Sprint(r.Size)}}
+	if r.Wait > 0 {
+		query.Set("wait", fmt.Sprint(r.Wait))
+	}
+	if r.Route {
+		return fetch[*explain.Result](ctx, c, post(ExplainPath, r.addTo(query), nil))
+	}
 	return fetch[*explain.Result](ctx, c, get(ExplainPath, r.addTo(query)))
 }
 

@@ -8,6 +8,7 @@ type Status struct {
 	Socket    string     `json:"socket"`
 	Listeners []Listener `json:"listeners"`
 	HTTP      string     `json:"http"`
+	Console   string     `json:"console,omitempty"`  // its URL
 	Warnings  []string   `json:"warnings,omitempty"` // what should run and does not
 	Awaited   []string   `json:"awaited,omitempty"`  // the warnings that say what holds up a quiesce
 

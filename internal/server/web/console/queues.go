@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -85,7 +86,7 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 	}
 	all = all[min(query.Offset, len(all)):]
 	for _, q := range all[:min(query.Limit, len(all))] {
-		page.Queues = append(page.Queues, Queue{Name: q.Name, Description: strings.TrimSpace(q.Def.Get("DESCR")),
+		page.Queues = append(page.Queues, Queue{Name: q.Name, Description: describe(m, q.Def, query.Admin),
 			Depth: q.Depth, MaxDepth: q.Max, Bytes: q.Bytes, MaxBytes: q.MaxBytes, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
 			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
 			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
@@ -94,6 +95,20 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 			Backout: backout[q.Name], ConsumingMembers: diagnosis.ConsumingMembers(m, q.Def), Findings: examiner.OfQueue(&q, query.Admin)})
 	}
 	return page
+}
+
+// describe returns the DESCR of a queue. A managed queue has that of its model, so it names its subscription instead.
+func describe(m *qmgr.Manager, queue *qmgr.Def, admin bool) string {
+	switch s := diagnosis.OwnerOf(m, queue.Name); {
+	case s == nil:
+		return strings.TrimSpace(queue.Get("DESCR"))
+	case !admin:
+		return "The queue of a subscription"
+	case s.Name == "":
+		return fmt.Sprintf("A subscription to '%.200s'", s.Topic)
+	default:
+		return fmt.Sprintf("Subscription '%.200s' to '%.200s'", s.Name, s.Topic)
+	}
 }
 
 func backoutQueues(all []qmgr.QueueMetrics) map[string]bool {

@@ -4,18 +4,28 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/network/channel/routeview"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
 // maxExplainedSize is more than any MAXMSGL allows.
 const maxExplainedSize = 128 << 20
 
-// getExplanation serves qmgrd explain. The message is the one that qmgrd put would send.
-func (s *Service) getExplanation(w http.ResponseWriter, r *http.Request) error {
+// The seconds to wait for the reports of a trace.
+const (
+	defaultRouteWait = "10"
+	maxRouteWait     = 3600
+)
+
+// serveExplanation serves qmgrd explain. The message is the one that qmgrd put would send. A POST also follows its route,
+// for which it sends a trace message.
+func (s *Service) serveExplanation(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	req := explain.Request{Queue: q.Get("queue"), QMgr: q.Get("qmgr"), Topic: q.Get("topic"), User: exchange.IdentityOf(r)}
 	if (req.Queue == "") == (req.Topic == "") {
@@ -23,8 +33,12 @@ func (s *Service) getExplanation(w http.ResponseWriter, r *http.Request) error {
 	}
 	md, mdErr := putDescriptor(q)
 	size, sizeErr := exchange.ParseInt("size", cmp.Or(q.Get("size"), "0"), 0, maxExplainedSize)
-	if err := cmp.Or(mdErr, sizeErr); err != nil {
+	wait, waitErr := exchange.ParseInt("wait", cmp.Or(q.Get("wait"), defaultRouteWait), 1, maxRouteWait)
+	if err := cmp.Or(mdErr, sizeErr, waitErr); err != nil {
 		return err
+	}
+	if req.FollowsRoute = r.Method == http.MethodPost; q.Has("wait") && !req.FollowsRoute {
+		return exchange.Refuse("MQWB9104E", "wait applies only to --route")
 	}
 	props, err := proptext.ParseAssignments(q["property"])
 	var header []byte
@@ -38,9 +52,17 @@ func (s *Service) getExplanation(w http.ResponseWriter, r *http.Request) error {
 	if user := q.Get("user"); user != "" {
 		req.User = *s.opt.Manager.Access().ContextIdentity(user)
 	}
-	result, err := s.explainPut(r.Context(), req, header, len(header)+int(size))
+	length := len(header) + int(size)
+	result, err := s.explainPut(r.Context(), req, header, length)
 	if err != nil {
 		return err
+	}
+	if req.FollowsRoute && result.Reason == 0 {
+		trace, err := s.opt.Trace(r, route.Target{Queue: req.Queue, QMgr: req.QMgr, Topic: req.Topic, Size: length}, time.Duration(wait)*time.Second)
+		if err != nil {
+			return err
+		}
+		routeview.Add(result, routeview.Question{Sized: length > 0, HasProperties: len(props) > 0, OtherUser: q.Get("user")}, trace)
 	}
 	exchange.WriteJSON(w, http.StatusOK, result)
 	return nil

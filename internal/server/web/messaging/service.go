@@ -3,10 +3,14 @@
 package messaging
 
 import (
+	"net/http"
+	"time"
+
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -23,6 +27,8 @@ type Options struct {
 	Store    store.Store         // for its spill file
 	Changes  *changelog.Log      // records discarded messages. It may be nil
 	Examiner *diagnosis.Examiner // explains puts
+	// Trace follows a route as dspmqrte does, for the caller of a request.
+	Trace func(r *http.Request, target route.Target, wait time.Duration) (route.Trace, error)
 }
 
 // Service serves the messages of one queue manager.
@@ -47,7 +53,8 @@ func (s *Service) Routes(handle func(pattern string, h exchange.Handler)) {
 		publication := base + "/messaging/qmgr/{qm}/topic/{topic}/message"
 		handle("POST "+publication, exchange.ForQM(s.opt.Name, exchange.RequireCSRFHeader(s.postPublication)))
 	}
-	handle("GET "+api.ExplainPath, s.getExplanation)
+	handle("GET "+api.ExplainPath, s.serveExplanation)
+	handle("POST "+api.ExplainPath, exchange.RequireCSRFHeader(s.serveExplanation))
 	handle("POST "+api.PutPath, exchange.RequireCSRFHeader(s.postPut))
 	handle("POST "+api.GetPath, exchange.RequireCSRFHeader(s.postGet))
 	handle("POST "+api.DeadLettersPath, exchange.RequireCSRFHeader(s.postDeadLetters))

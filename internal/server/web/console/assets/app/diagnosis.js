@@ -10,7 +10,7 @@ import { link } from './widgets.js';
 /**
  * @import { Channel } from './topology.js'
  * @import { Queue } from './traffic.js'
- * @typedef {{tone: import('./widgets.js').Tone, label: string, cause: string, remedies: Node[]}} Finding
+ * @typedef {{tone: import('./widgets.js').Tone, label: string, cause: string, remedies: Node[], manual?: string}} Finding
  */
 
 const MAX_EXPLAINED_CHANNELS = 5;
@@ -95,7 +95,7 @@ export function diagnose(q, senders) {
   // STOP CHANNEL disables gets, and START CHANNEL enables them again. Otherwise it is disabled gets that fail a channel.
   const stopped = senders?.some(c => c.xmitq === q.name && c.status === 'STOPPED' && c.type !== 'CLUSSDR');
   const explained = channels.length ? ['No consumer', 'Old messages', 'Uncommitted', ...stopped ? ['Get disabled'] : []] : [];
-  const own = q.findings.filter(f => !explained.includes(f.problem)).map(({ severe, problem, cause }) =>
-    finding(severe ? 'bad' : 'warn', problem, `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`, ...remediesFor(q, problem)));
-  return [...own, ...channels];
+  const own = q.findings.filter(f => !explained.includes(f.problem)).map(({ severe, problem, cause, manual }) => ({ manual,
+    ...finding(severe ? 'bad' : 'warn', problem, `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`, ...remediesFor(q, problem)) }));
+  return [...own, ...channels.map(f => ({ ...f, manual: 'channels#troubleshooting' }))];
 }

@@ -6,6 +6,7 @@ import { connectionsView } from './connections.js';
 import { h } from './dom.js';
 import { flowsView, flowView } from './flows.js';
 import { logView } from './log.js';
+import { manualView } from './manual.js';
 import { messageView } from './message.js';
 import { mqscView } from './mqsc.js';
 import { networkView } from './network.js';
@@ -18,7 +19,7 @@ import { topicsView } from './topics.js';
 import { live, View } from './view.js';
 import { button } from './widgets.js';
 
-/** @type {{label: string, views: Record<string, (view: View) => void>}[]} A tab opens its first view. */
+/** @type {{label: string, key?: string, views: Record<string, (view: View) => void>}[]} A tab opens its first view. */
 const sections = [
   { label: 'Overview', views: { overview: overviewView } },
   { label: 'Queues', views: { queues: queuesView, queue: queueView, message: messageView } },
@@ -30,9 +31,10 @@ const sections = [
   { label: 'Objects', views: { objects: objectsView, object: objectView } },
   { label: 'Connections', views: { connections: connectionsView } },
   { label: 'Authorities', views: { authorities: authoritiesView } },
+  { label: 'Manual', key: '?', views: { manual: manualView } },
 ];
-const tabs = sections.map(({ label, views }, i) =>
-  h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': i, title: `Shortcut: ${i}` }, label));
+const tabs = sections.map(({ label, key, views }, i) =>
+  h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': key ?? i, title: `Shortcut: ${key ?? i}` }, label));
 let view = new View('', new URLSearchParams());
 
 function navigate() {

@@ -1,16 +1,18 @@
 // The state of the queue manager as a whole.
 import { get } from './api.js';
 import { h, update } from './dom.js';
+import { effectList, problemBadge } from './findings.js';
 import { bytes, count, dateTime, duration, number } from './format.js';
+import { helpLink } from './manual.js';
 import { Traffic } from './traffic.js';
 import { badge, card, columns, fields, link, queueLink, stack, table } from './widgets.js';
 
 /**
  * @import { Child } from './dom.js'
+ * @import { Finding } from './findings.js'
  * @typedef {{time: number, started: number, connections: number, memory: {used: number, budget: number, tight: boolean},
  *   disk: {total: number, free: number, log: number, full: boolean}, discards: {reason: string, messages: number}[],
  *   certificates: {label: string, expires: number}[], version: string, findings?: Finding[]}} Overview
- * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string}} Finding
  * @typedef {{name: string, role: string, inSync: boolean, notReady?: string}} Replica
  * @typedef {{remote: {name: string}, status: string, lagSeconds: number}} Groups
  * @typedef {{status: string, warnings?: string[], listeners: {address: string}[] | null, instances?: {host: string, mode: string}[],
@@ -44,6 +46,8 @@ function subject({ kind, name }) {
   if (!name) return '';
   if (kind === 'queue') return queueLink(name);
   if (kind === 'channel' || kind === 'parent' || kind === 'child') return link('network', {}, name);
+  if (kind === 'flow') return link('flow', { name }, name);
+  if (kind === 'aggregation') return link('flows', {}, name);
   if (kind === 'topic') return link('topics', name === '(root)' ? {} : { topic: name }, name);
   if (kind === 'connection' || kind === 'application') return link('connections', kind === 'connection' ? { work: 'yes' } : {}, name);
   return name;
@@ -51,9 +55,10 @@ function subject({ kind, name }) {
 
 /** @param {Finding[]} findings */
 const findingTable = findings => table('Needs attention', findings, [
-  ['Needs attention', f => badge(f.severe ? 'bad' : 'warn', f.problem)],
+  ['Needs attention', problemBadge],
   ['Where', f => [subject(f), h('small', {}, f.kind)]],
-  ['Cause', f => f.cause],
+  ['Cause', f => [f.cause, effectList(f, subject)]],
+  ['Manual', helpLink],
 ], 'No queue, channel or application needs attention.');
 
 /** @param {string} text @param {Child} [warning] */

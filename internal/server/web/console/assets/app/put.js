@@ -1,5 +1,5 @@
 // Puts or publishes a text message, or explains what that would do.
-import { get, queryString, readLines, send, session } from './api.js';
+import { queryString, readLines, send, session } from './api.js';
 import { ask } from './dialog.js';
 import { h, update } from './dom.js';
 import { bar, button, select, table } from './widgets.js';
@@ -51,11 +51,14 @@ export const explainButton = (kind, initial) => session.admin && button('Explain
   const input = (label, more = {}) => h('input', { 'aria-label': label, placeholder: label, spellcheck: 'false', ...more });
   const name = input(kind === 'queue' ? 'Queue' : 'Topic string', { required: true, value: initial });
   const user = input('User'), size = input('Size in bytes', { type: 'number', min: 0 }), steps = h('div', {});
+  const route = h('input', { type: 'checkbox' });
   const run = async () => {
+    const path = `qmgrd/explain${queryString({ [kind]: name.value, user: user.value, size: size.value, ...query() })}`;
     /** @type {{steps: {stage: string, text: string}[]}} */
-    const result = await get('qmgrd/explain', { [kind]: name.value, user: user.value, size: size.value, ...query() });
+    const result = await (await send(route.checked ? 'POST' : 'GET', path)).json();
     update(steps, table('Explanation', result.steps, [['Stage', s => s.stage], ['Decision', s => s.text]], ''));
     return '';
   };
-  ask({ title: 'What would a put do?', verb: 'Explain', repeatable: true, run }, name, bar(user, size), properties, option, steps);
+  ask({ title: 'What would a put do?', verb: 'Explain', repeatable: true, run }, name, bar(user, size), properties, option,
+    h('label', {}, route, ' Follow the route to other queue managers (--route)'), steps);
 });

@@ -5,6 +5,7 @@ import { changeList } from './changes.js';
 import { diagnose, loadErrors, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
 import { duration, number } from './format.js';
+import { helpLink } from './manual.js';
 import { messageList } from './messages.js';
 import { clearQueue, objectLink } from './objects.js';
 import { Pager } from './pager.js';
@@ -42,8 +43,8 @@ function state(view, name) {
       traffic.add(page);
       const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
         sizeText(q), readElsewhere(q)];
-      const findings = diagnose(q, senders).map(({ tone, label, cause, remedies }) =>
-        h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies));
+      const findings = diagnose(q, senders).map(({ tone, label, cause, remedies, manual }) =>
+        h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies, helpLink({ manual })));
       update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());
     };
   });

@@ -7,7 +7,7 @@ import { columns } from './widgets.js';
  * @typedef {{name: string, description: string, depth: number, maxDepth: number, uncommitted: number, oldestAge: number,
  *   bytes: number, maxBytes: number, consumers: number, producers: number, puts: number, gets: number, putDisabled: boolean, getDisabled: boolean,
  *   transmission: boolean, deadLetter: boolean, shared: boolean, cluster: boolean, backout: boolean, consumingMembers: number,
- *   findings: import('./overview.js').Finding[]}} Queue
+ *   findings: import('./findings.js').Finding[]}} Queue
  * @typedef {{time: number, total: number, depth: number, puts: number, gets: number, queues: Queue[]}} QueuePage
  */
 

@@ -1,14 +1,15 @@
 // Shows what every queue manager of the network reports, as qmgrd network does.
 import { send } from './api.js';
 import { h, svg, update } from './dom.js';
+import { findingBlock } from './findings.js';
 import { count, dateTime, duration, number } from './format.js';
 import { Pager } from './pager.js';
 import { badge, bar, button, stack, statusBadge, table } from './widgets.js';
 
 /**
+ * @import { Finding } from './findings.js'
  * @typedef {{to: string, channel: string, status: string, backlog: number, oldestSeconds: number, sharedQueue?: boolean,
  *   down?: boolean}} Link
- * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string}} Finding
  * @typedef {{name: string, state: string, reason?: string, via?: string, hops: number, roles?: string[], links?: Link[],
  *   findings?: Finding[], recent?: Finding[], partial?: boolean}} Manager
  */
@@ -27,7 +28,10 @@ export function wholeNetwork(view) {
   const drawing = stack(), list = stack(), pager = new Pager('Queue managers');
   /** @type {Manager[]} */
   let urgentFirst = [];
-  pager.reload = async () => update(list, managerTable(pager.slice(urgentFirst)));
+  pager.reload = async () => {
+    const shown = pager.slice(urgentFirst);
+    update(list, ...shown.map(findingCard), managerTable(shown));
+  };
   const ask = view.load(async () => {
     update(status, 'Asking the queue managers…');
     /** @type {{managers: Manager[], truncated?: boolean}} */
@@ -96,8 +100,14 @@ function backlog(l) {
   return l.backlog > 0 && `${number(l.backlog)} waiting, oldest ${l.sharedQueue ? 'at most ' : ''}${duration(l.oldestSeconds)}`;
 }
 
-/** @param {Finding} f @param {import('./widgets.js').Tone} tone */
-const finding = (f, tone) => h('div', {}, badge(tone, f.problem), [f.name && `${f.kind} ${f.name}`, f.cause].filter(Boolean).join(': '));
+/** Lists what is wrong on one queue manager, if anything is. @param {Manager} m */
+function findingCard(m) {
+  const notes = [m.reason, m.partial && 'You are not an administrator there, and see only what you may display.'].filter(Boolean);
+  const content = [...notes.map(text => h('p', { class: 'wrap' }, text)), ...(m.findings ?? []).map(f => findingBlock(f)),
+    ...(m.recent ?? []).map(f => findingBlock(f, true))];
+  return content.length > 0 && h('section', { class: 'card stack', 'aria-label': `Findings of ${m.name}` },
+    bar(h('h3', {}, m.name), badge(TONES[m.state], m.state)), ...content);
+}
 
 /** @param {Manager[]} managers */
 function managerTable(managers) {
@@ -105,7 +115,5 @@ function managerTable(managers) {
     ['Queue manager', m => [m.name, ...(m.roles ?? []).map(role => h('small', {}, role))]],
     ['State', m => badge(TONES[m.state], m.state)],
     ['Sends to', m => (m.links ?? []).map(l => h('div', {}, `${l.to}: ${l.channel} `, statusBadge(l.status), h('small', {}, backlog(l))))],
-    ['Findings', m => [m.reason, m.partial && 'You are not an administrator there, and see only what you may display.',
-      ...(m.findings ?? []).map(f => finding(f, f.severe ? 'bad' : 'warn')), ...(m.recent ?? []).map(f => finding(f, 'muted'))]],
   ], 'No more queue managers.');
 }

@@ -1,0 +1,154 @@
+// Package routeview puts a traced route into words, for qmgrd explain --route and dspmqrte. It does no I/O.
+package routeview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// Gap says why a route does not end with its last hop on a queue, or returns "". isCopy is true for that of a publication's copy.
+// The text must be escaped for display.
+func Gap(last route.Hop, origin string, isCopy bool) string {
+	switch {
+	case last.Error != "":
+		return fmt.Sprintf("the route ends on %s: %s", last.QMgr, last.Error)
+	case last.Forwarded:
+		text := fmt.Sprintf("no report from beyond %s: check the channel or intra-group agent that serves its queue %s, and the route back to %s",
+			last.QMgr, last.Queue, origin)
+		if len(last.Stalled) > 0 {
+			text += fmt.Sprintf("; on %s, %s", last.QMgr, strings.Join(last.Stalled, ", "))
+		}
+		return text
+	case isCopy && last.Queue == qmgr.PublicationQueue && last.Topic == "":
+		return fmt.Sprintf("the route is not known beyond %s: it, or a queue manager before it, is too old to follow a publication", last.QMgr)
+	}
+	return ""
+}
+
+// The stages that a route adds to an explanation.
+const (
+	stageRoute   = "Route"
+	stageUnknown = "Unknown"
+	stageRestart = "Restart"
+)
+
+// walk collects what a trace says.
+type walk struct {
+	*explain.Result
+	origin  string
+	sized   bool
+	seen    map[explain.RouteQueue]bool
+	unknown []string
+}
+
+// Question is what the trace cannot tell of the put that it stands for.
+type Question struct {
+	Sized, HasProperties bool
+	OtherUser            string // if the put is not by the sender of the trace
+}
+
+// Add ends an explanation with the route of its message, and with the queues on the way that are not NPMCLASS(HIGH).
+func Add(result *explain.Result, q Question, trace route.Trace) {
+	result.Route = &explain.Route{Queues: []explain.RouteQueue{}, NotHigh: []explain.RouteQueue{}}
+	w := &walk{Result: result, origin: trace.Hops[0].QMgr, sized: q.Sized, seen: map[explain.RouteQueue]bool{}}
+	w.follow(trace.Hops, false, "")
+	if isPublication := trace.Hops[0].Topic != ""; isPublication && q.HasProperties {
+		w.unknown = append(w.unknown, "the trace has no properties, so it does not follow the copies that selectors would admit")
+	} else if !isPublication && len(result.Destinations) > 1 {
+		w.unknown = append(w.unknown, "the trace does not follow the copy for the STREAMQ; explain that queue too")
+	}
+	if q.OtherUser != "" {
+		w.add(stageRoute, "the trace was sent as you, so it does not show whether other queue managers admit user "+q.OtherUser)
+	}
+	result.Route.Complete = len(w.unknown) == 0
+	for _, text := range slices.Compact(w.unknown) {
+		w.add(stageUnknown, text)
+	}
+	w.conclude()
+}
+
+func (w *walk) add(stage, text string) {
+	w.Steps = append(w.Steps, explain.Step{Stage: stage, Text: text})
+}
+
+// follow adds a route and those of its copies.
+func (w *walk) follow(hops []route.Hop, isCopy bool, subscription string) {
+	if len(hops) == 0 {
+		w.unknown = append(w.unknown, "a queue manager has reported an empty route")
+		return
+	}
+	for i, hop := range hops {
+		if i+1 < len(hops) && hops[i+1].Channel == "" { // its own report, which names this queue, may come after the last
+			hop.Queue, hop.Class, hop.Storage = xmitq.IGQQueue, "", route.Shared
+		}
+		if w.sized && hop.Forwarded && !hop.Sized {
+			w.unknown = append(w.unknown, hop.QMgr+", or a queue manager after or before it, is too old to choose the path by size")
+		}
+		w.addHop(hop, subscription)
+		subscription = ""
+	}
+	last := hops[len(hops)-1]
+	for _, c := range last.Copies {
+		w.follow(c.Hops, true, c.Subscription)
+	}
+	if gap := Gap(last, w.origin, isCopy); gap != "" {
+		w.unknown = append(w.unknown, gap)
+	}
+}
+
+func (w *walk) addHop(hop route.Hop, subscription string) {
+	q := explain.RouteQueue{QMgr: hop.QMgr, Queue: hop.Queue, Class: hop.Class}
+	state := "NPMCLASS(" + hop.Class + ")"
+	switch {
+	case hop.Storage == route.Shared:
+		q.Class, state = "HIGH", "shared"
+	case hop.Storage == route.Temporary:
+		q.Class, state = "NORMAL", "temporary"
+	case hop.Class == "" && (hop.Error != "" || hop.Topic != ""): // the message does not wait here
+		return
+	case hop.Class == "":
+		state = "class unknown"
+		w.unknown = append(w.unknown, fmt.Sprintf("%s is too old to report the class of queue %s", hop.QMgr, hop.Queue))
+	}
+	if w.seen[q] {
+		return
+	}
+	w.seen[q] = true
+	text := fmt.Sprintf("queue %s on %s", q.Queue, q.QMgr)
+	if hop.Channel != "" {
+		text = "over channel " + hop.Channel + " to " + text
+	}
+	if subscription != "" {
+		text += fmt.Sprintf(", for subscription '%s'", subscription)
+	}
+	w.add(stageRoute, text+": "+state)
+	w.Route.Queues = append(w.Route.Queues, q)
+	if q.Class == "NORMAL" {
+		w.Route.NotHigh = append(w.Route.NotHigh, q)
+	}
+}
+
+func (w *walk) conclude() {
+	var names []string
+	for _, q := range w.Route.NotHigh {
+		names = append(names, q.Queue+" on "+q.QMgr)
+	}
+	way := "on the way"
+	if !w.Route.Complete {
+		way = "on the known part of the way"
+	}
+	switch {
+	case len(w.Route.Queues) == 0:
+	case names == nil:
+		w.add(stageRestart, "every queue "+way+" keeps nonpersistent messages at a clean restart")
+	default:
+		w.add(stageRestart, "a restart loses a nonpersistent message on these queues "+way+", which are not NPMCLASS(HIGH): "+
+			strings.Join(names, ", "))
+	}
+}

@@ -1,0 +1,21 @@
+// The findings of qmgrd top.
+import { h } from './dom.js';
+import { helpLink } from './manual.js';
+import { badge } from './widgets.js';
+
+/**
+ * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string, effects?: Finding[], manual?: string}} Finding
+ * @typedef {(finding: Finding) => import('./dom.js').Child} Subject Names or links what a finding is about.
+ */
+
+/** @param {Finding} f */
+export const problemBadge = f => badge(f.severe ? 'bad' : 'warn', f.problem);
+
+/** @param {Finding} f @param {Subject} subject */
+export const effectList = (f, subject) => f.effects && h('ul', { class: 'effects', 'aria-label': 'Effects' }, ...f.effects.map(effect =>
+  h('li', {}, problemBadge(effect), effect.name && `${effect.kind} `, subject(effect), effect.name && effect.cause && ': ', effect.cause)));
+
+/** A finding of any queue manager. @param {Finding} f @param {boolean} [past] */
+export const findingBlock = (f, past) => h('div', { class: 'finding' },
+  h('p', {}, past ? badge('muted', `Recently: ${f.problem}`) : problemBadge(f), h('strong', {}, f.name && `${f.kind} ${f.name}`)),
+  h('p', {}, f.cause, ' ', helpLink(f)), effectList(f, effect => effect.name));
