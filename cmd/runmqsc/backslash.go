@@ -1,6 +1,6 @@
 package main
 
-// The shell's own commands, which begin with a backslash, and its hints.
+// The shell's own commands, which begin with a backslash, and its offers.
 
 import (
 	"cmp"
@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"os/signal"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,15 +22,19 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
-const shellHelp = `\table [on|off]            show one row per object
+const shellHelp = `\dq[+] [NAME]              list the queues with their depth; + adds columns
+\dc[+] [NAME]              list the channels with their status
+\ds[+] [NAME]              list the subscriptions with their waiting messages
+\df[+] [NAME]              list the flows with their status
+\table [on|off]            show one row per object
 \sort [[-]ATTRIBUTE]       sort tables; - reverses the order
 \filter [ATTRIBUTE OP VAL] add a filter to tables, or remove all filters
 \system on|off             show or hide SYSTEM objects in tables
 \pager on|off              pause long replies after each screen
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
-\tree [TOPIC]              show the largest branches of a topic, and what keeps them
-\explain QUEUE|--topic STR show what a put would do; the options are those of qmgrd explain
-\network [SECONDS]         draw the queue managers around this one, with their problems
+\tree [TOPIC]              show the largest branches, and what keeps them
+\explain QUEUE|--topic STR show what a put would do, as qmgrd explain does
+\network [SECONDS]         draw the other queue managers, with their problems
 \connect QM                switch to another local queue manager
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
@@ -50,7 +53,7 @@ func shellCompletion(text string) mqsc.Completion {
 	case !hasArgument:
 		prefix = name
 		for line := range strings.Lines(shellHelp) {
-			words = append(words, strings.Fields(line[1:])[0])
+			words = append(words, strings.TrimSuffix(strings.Fields(line[1:])[0], "[+]"))
 		}
 	case name == "tree":
 		return mqsc.Completion{Prefix: strings.TrimPrefix(prefix, "'"), Names: treeArgument}
@@ -131,6 +134,8 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "filter":
 		err = v.addFilter(arg)
 		v.on = v.on || err == nil
+	case listings[strings.TrimSuffix(name, "+")].object != "":
+		s.paged(tt, func() { err = s.list(ctx, name, arg) })
 	case name == "tree":
 		s.paged(tt, func() { err = s.tree(ctx, arg) })
 	case name == "explain":
@@ -220,36 +225,4 @@ func (s *session) offer(line string) bool {
 		fmt.Fprintln(s.out, strings.Join(got.Words, " "))
 	}
 	return len(got.Words) > 0
-}
-
-var namedObject = regexp.MustCompile(`^(\s*\w+\s+\w+\s*\()\s*('?)([^'()*\s]+)'?\s*\)`)
-
-// hintCase follows a failed command. If its object exists only in another case, it says how to write the name.
-func (s *session) hintCase(command string) {
-	m := namedObject.FindStringSubmatch(command)
-	if m == nil {
-		return
-	}
-	object, name := mqsc.Complete(m[1]).Names, m[3]
-	if m[2] == "" {
-		name = strings.ToUpper(name)
-	}
-	first, hint, q := string([]rune(name)[:1]), "", mqsc.NameQuery{Prefix: name, AnyCase: true}
-	patterns := []string{strings.ToUpper(first) + "*", strings.ToLower(first) + "*"}
-	if listedBy[object] == "TPSTATUS" {
-		patterns = []string{name[:strings.LastIndexByte(name, '/')+1] + "+"}
-	}
-	var others []string
-	for _, pattern := range patterns {
-		others = append(others, s.displayNames(object, pattern, q).Names...)
-	}
-	for _, other := range others {
-		if other == name {
-			return
-		}
-		hint = spell(other, needsQuotes(other))
-	}
-	if hint != "" {
-		fmt.Fprintf(s.err, "Did you mean %s? Names without quotes are folded to upper case.\n", hint)
-	}
 }

@@ -78,10 +78,10 @@ func TestHintNamesTheObjectInAnotherCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer session.door.close()
-	if session.hintCase("clear ql(orders)"); hints.Len() > 0 {
+	if session.hintName("clear ql(orders)"); hints.Len() > 0 {
 		t.Errorf("ORDERS exists, but the hint is %q", &hints)
 	}
-	if session.hintCase("clear ql('Orders')"); !strings.Contains(hints.String(), "Did you mean 'orders'?") {
+	if session.hintName("clear ql('Orders')"); !strings.Contains(hints.String(), "Did you mean 'orders'?") {
 		t.Errorf("the hint is %q", &hints)
 	}
 }

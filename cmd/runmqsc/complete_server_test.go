@@ -122,7 +122,7 @@ func TestCompletionAmongMoreNamesThanAreSent(t *testing.T) {
 	wantTab(t, s, "dis ql(MANY.", "dis ql(MANY.", "MANY.00199 and 52 more")
 	var hint strings.Builder
 	s.err = &hint
-	if s.hintCase("dis ql(many.00249x)"); !strings.Contains(hint.String(), "'MANY.00249x'") {
+	if s.hintName("dis ql(many.00249x)"); !strings.Contains(hint.String(), "'MANY.00249x'") {
 		t.Errorf("the hint is %q", &hint)
 	}
 }

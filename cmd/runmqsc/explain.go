@@ -8,10 +8,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
+	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 var explainWord = regexp.MustCompile(`(?:'[^']*'|[^'\s])+`)
@@ -38,10 +42,13 @@ func explainQuery(arg string) (url.Values, error) {
 			query.Set("queue", strings.ToUpper(option))
 		case isOption && (option == "persistent" || option == "persistent=true"):
 			query.Set("persistent", "yes")
+		case isOption && option == "route":
+			query.Set("route", "yes")
 		case isOption && option == "persistent=false":
 			query.Set("persistent", "no")
-		case !isOption || name != "topic" && name != "qmgr" && name != "user" && name != "size" && name != "property":
-			return nil, fmt.Errorf("%s is not valid; use QUEUE or --topic, and --qmgr, --user, --persistent, --size or --property", cellText(words[i]))
+		case !isOption || !slices.Contains([]string{"topic", "qmgr", "user", "size", "property", "wait"}, name):
+			return nil, fmt.Errorf("%s is not valid; use QUEUE or --topic, and --qmgr, --user, --persistent, --size, --property, "+
+				"--route or --wait", cellText(words[i]))
 		case hasValue:
 			query.Add(name, unquote(value))
 		case i+1 == len(words):
@@ -66,11 +73,19 @@ func (s *session) explain(ctx context.Context, arg string) error {
 	var result struct {
 		Steps []struct{ Stage, Text string }
 	}
-	if err := d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/explain", Query: query}, &result); err != nil {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	request := adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/explain", Query: query}
+	if query.Has("route") {
+		request.Method = http.MethodPost
+		query.Del("route")
+	}
+	if err := d.fetch(ctx, request, &result); err != nil {
 		return fmt.Errorf(`\explain: %w`, err)
 	}
 	for _, step := range result.Steps {
-		fmt.Fprintf(s.out, "%-10s %s\n", step.Stage, cellText(step.Text))
+		stage := fmt.Sprintf("%-10s ", step.Stage)
+		fmt.Fprint(s.out, textwrap.Text(stage, strings.Repeat(" ", len(stage)), cellText(step.Text), s.width()))
 	}
 	return nil
 }

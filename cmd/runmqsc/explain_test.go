@@ -7,7 +7,8 @@ func TestExplainArguments(t *testing.T) {
 		"orders --user bob --persistent":                   "persistent=yes&queue=ORDERS&user=bob",
 		"'orders' --size=5 --persistent=false":             "persistent=no&queue=orders&size=5",
 		"--topic 'it''s a/b' --property a=1 --property b=": "property=a%3D1&property=b%3D&topic=it%27s+a%2Fb",
-		"A B": "", "A --size": "", "A --colour red": "", "'A": "",
+		"q --route --wait 5":                               "queue=Q&route=yes&wait=5",
+		"A B":                                              "", "A --size": "", "A --colour red": "", "'A": "",
 	} {
 		if query, err := explainQuery(arg); query.Encode() != want || (err != nil) != (want == "") {
 			t.Errorf("%s: got %s and %v, want %s", arg, query.Encode(), err, want)

@@ -30,6 +30,8 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 	s.f.view.optionalSort = true
 	if tt.Plain() {
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ8521I"}, plainIDs()))
+	} else if s.screen() != nil {
+		fmt.Fprintln(s.out, "Type help for examples.")
 	}
 	var (
 		join  mqsc.Joiner
@@ -59,6 +61,11 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			total = s.backslash(ctx, tt, command, total)
 			continue
 		}
+		if words, asks := helpRequest(text); asks && !join.Pending() && !tt.InScript() && s.screen() != nil {
+			remember(tt, []string{text}, nil)
+			s.paged(tt, func() { fmt.Fprint(s.out, s.help(ctx, words)) })
+			continue
+		}
 		if !join.Pending() && !tt.InScript() && s.offer(text) {
 			remember(tt, []string{text}, nil)
 			continue
@@ -84,7 +91,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 				send()
 			}
 			if total.Failed > failed && len(ended) == 1 && !s.unanswered {
-				s.hintCase(last)
+				s.hintName(last)
 			}
 			if isDisplay(last) {
 				s.lastDisplay = last

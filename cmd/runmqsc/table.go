@@ -32,10 +32,6 @@ type view struct {
 
 type filter struct{ key, op, value string }
 
-// nameKeys are the attributes that name a row, in order of preference.
-var nameKeys = []string{"conn", "sub", "channel", "queue", "topic", "namelist", "process", "listener", "service", "authinfo", "comminfo",
-	"chlauth", "profile", "topicstr", "qmname"}
-
 // operators gives the results of compareCells that satisfy each operator.
 var operators = map[string][]int{"EQ": {0}, "NE": {-1, 1}, "LT": {-1}, "LE": {-1, 0}, "GT": {1}, "GE": {0, 1}, "LK": nil, "NL": nil}
 
@@ -158,7 +154,7 @@ func (w *tableWriter) Write(p []byte) (int, error) {
 		}
 		w.partial = nil
 		if len(reply.Objects) > 0 {
-			reply.Text = append(w.table(reply.Objects, namedAttributes(reply.Command)), reply.Text...)
+			reply.Text = append(w.table(reply.Objects, reply.Command), reply.Text...)
 		}
 		if _, err := fmt.Fprintln(w.out, strings.Join(reply.Text, "\n")); err != nil {
 			return 0, err
@@ -185,12 +181,13 @@ func cellText(value any) string {
 	}, fmt.Sprint(value))))
 }
 
-func (w *tableWriter) table(objects []map[string]any, named []string) []string {
+func (w *tableWriter) table(objects []map[string]any, display string) []string {
+	object, named := displayedBy(display)
 	v, present := w.view, map[string]bool{}
 	rows := make([]map[string]string, len(objects))
-	for i, object := range objects {
+	for i := range objects {
 		rows[i] = map[string]string{}
-		for key, value := range object {
+		for key, value := range objects[i] {
 			rows[i][key], present[key] = cellText(value), true
 			if (value == "yes" || value == "no") && isFlag(strings.ToUpper(key)) { // JSON has only these keywords in lower case
 				rows[i][key] = strings.ToUpper(rows[i][key])
@@ -206,11 +203,7 @@ func (w *tableWriter) table(objects []map[string]any, named []string) []string {
 	}
 	keys := slices.Sorted(maps.Keys(present))
 	orderColumns(keys, append(named, v.sort), rows)
-	if i := slices.IndexFunc(nameKeys, func(key string) bool { return present[key] }); i >= 0 {
-		name := nameKeys[i]
-		if present["queue"] && present["type"] { // a queue with its PROCESS
-			name = "queue"
-		}
+	if name := nameKey(object, present); name != "" {
 		keys = append([]string{name}, slices.DeleteFunc(keys, func(key string) bool { return key == name })...)
 	}
 	rows = slices.DeleteFunc(rows, func(row map[string]string) bool {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,11 +13,29 @@ import (
 var usefulKeys = strings.Fields(`status curdepth maxdepth ipprocs opprocs uncom msgage type chltype appltag userid channel conname xmitq
 	target rname rqmname topicstr dest port entity objtype authlist mcauser usage get put defpsist cluster descr`)
 
-// namedAttributes returns the attributes that a DISPLAY command asks for, in its order and in lower case.
-func namedAttributes(text string) (named []string) {
+// nameKeys has the attributes that may name the rows of an object, the best first. Other objects are named by their own keyword.
+var nameKeys = map[string]string{
+	"QLOCAL": "queue", "QALIAS": "queue", "QREMOTE": "queue", "QMODEL": "queue", "QCLUSTER": "queue", "QSTATUS": "queue",
+	"CHSTATUS": "channel", "SBSTATUS": "sub", "TPSTATUS": "topicstr", "TCLUSTER": "topic", "LSSTATUS": "listener", "SVSTATUS": "service",
+	"FLSTATUS": "fnode flow", "AGGRSTATUS": "aggrname", "APSTATUS": "applname", "AUTHREC": "profile", "ENTAUTH": "objname",
+	"QMGR": "qmname", "QMSTATUS": "qmname", "PUBSUB": "qmname", "GROUP": "qmname", "CFSTATUS": "cfstruct",
+}
+
+// nameKey returns the attribute that names the rows of a DISPLAY command, or "".
+func nameKey(object string, present map[string]bool) string {
+	for key := range strings.FieldsSeq(cmp.Or(nameKeys[object], strings.ToLower(object))) {
+		if present[key] {
+			return key
+		}
+	}
+	return ""
+}
+
+// displayedBy returns the object of a DISPLAY command, and the attributes that it asks for, in its order and in lower case.
+func displayedBy(text string) (object string, named []string) {
 	c, err := mqsc.ParseCommand(text)
 	if err != nil {
-		return nil
+		return "", nil
 	}
 	for _, p := range c.Params {
 		if !p.HasValue {
@@ -26,7 +45,7 @@ func namedAttributes(text string) (named []string) {
 	if c.Where != nil {
 		named = append(named, strings.ToLower(c.Where.Key))
 	}
-	return named
+	return c.Object, named
 }
 
 // orderColumns puts the named keys first, then the useful ones, and those that are blank in every row last.

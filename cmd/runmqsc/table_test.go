@@ -55,3 +55,20 @@ func TestTablesAndListsEscapeFormattingCharacters(t *testing.T) {
 		}
 	}
 }
+
+func TestTablesBeginWithTheNameOfTheirObject(t *testing.T) {
+	_, n := realSession(t)
+	n.MQSC("DEFINE TOPIC(T) TOPICSTR('t')\nDEFINE QLOCAL(Q)\nDEFINE SUB(S) TOPICSTR('t') DEST(Q)\nDEFINE FLOW(F)")
+	n.Connect()
+	for display, want := range map[string]string{"TOPIC(*)": "TOPIC", "TPSTATUS('#')": "TOPICSTR", "TPSTATUS('t') TYPE(SUB)": "TOPICSTR",
+		"SUB(*)": "SUB", "SBSTATUS(*)": "SUB", "QLOCAL(*)": "QUEUE", "QSTATUS(*)": "QUEUE", "QMGR": "QMNAME", "QMSTATUS": "QMNAME",
+		"PUBSUB": "QMNAME", "CHANNEL(*)": "CHANNEL", "CHSTATUS(*)": "CHANNEL", "CONN(*)": "CONN", "CHLAUTH(*)": "CHLAUTH", "AUTHREC": "PROFILE",
+		"APSTATUS(*)": "APPLNAME", "LISTENER(*)": "LISTENER", "AUTHINFO(*)": "AUTHINFO", "FLOW(*)": "FLOW", "FLSTATUS(*)": "FLOW"} {
+		if _, out, _ := call("DISPLAY "+display+" ALL", "--data", n.DataDir, "--table", "-e"); !strings.Contains(out, "\n"+want+" ") {
+			t.Errorf("%s does not begin with %s:\n%.400s", display, want, out)
+		}
+	}
+	if _, out, _ := call("DISPLAY TOPIC(*) ALL", "--data", n.DataDir, "--hide-system"); !strings.Contains(out, "Rows: 1, hidden: ") {
+		t.Errorf("the SYSTEM topics are not hidden:\n%s", out)
+	}
+}
