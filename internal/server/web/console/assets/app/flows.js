@@ -18,7 +18,7 @@ const counter = (heading, key) => [heading, row => number(Number(row[key] || 0))
 const flowTable = flows => table('Flows', flows, [
   ['Flow', f => link('flow', { name: f.flow }, f.flow)],
   ['Status', f => statusBadge(f.status)],
-  counter('In', 'msgsin'), counter('Out', 'msgsout'), counter('In flight', 'inflight'),
+  counter('In', 'msgsin'), counter('Out', 'msgsout'), counter('Threads', 'threads'),
   counter('Backouts', 'backouts'), counter('Exceptions', 'exceptions'),
   ['Last error', f => f.lasterr],
   ['Actions', f => (f.status === 'STOPPED' ? commandButton('Start flow', `START FLOW(${quote(f.flow)})`)
