@@ -150,6 +150,10 @@ var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath}
 var newRoutes = map[string]struct{ users, outcome string }{
 	"GET " + api.BranchesPath: {"admin", "200 []"},
 	"GET /qmgrd/retained":     {"admin messaging", "404 [{MQWB9130E 0}]"},
+
+	"GET /qmgrd/manual":        {"admin messaging readonly stranger", "200 []"},
+	"GET /qmgrd/manual/text":   {"admin messaging readonly stranger", "200 []"},
+	"GET /qmgrd/manual/figure": {"admin messaging readonly stranger", "404 [{MQWB9130E 0}]"},
 }
 
 // equivalentOutcome is outcome for the release. The network view admits the callers of top, but is protected like any POST.
@@ -160,6 +164,10 @@ func (p *httpsPort) equivalentOutcome(method, path string, caller routeCaller) s
 		return route.outcome
 	case isNew && caller.user != "":
 		return "403 [{MQWB9300E 2035}]"
+	case method == http.MethodPost && path == api.ExplainPath && (forged || caller.user != "admin"):
+		path = api.RoutePath
+	case method == http.MethodPost && path == api.ExplainPath:
+		return "400 [{MQWB9104E 0}]" // the request names both a queue and a topic
 	case path == api.NetworkPath && forged:
 		path = api.RoutePath
 	case path == api.NetworkPath:

@@ -47,9 +47,10 @@ func StartCommand(e *cli.Env) *cobra.Command {
 			"accepts connections, and logs to standard error. SIGINT requests a quiesced shutdown, SIGTERM an immediate\n" +
 			"shutdown, and a second signal a preemptive shutdown.\n\n" +
 			"QM defaults to $MQ_QMGR_NAME, which is created if necessary (for containers). --dev creates the objects and\n" +
-			"users that tutorials assume, and runs the scripts in /etc/mqm; see qmgrd help dev-setup.\n\n" +
+			"users that tutorials assume, and runs the scripts in /etc/mqm; see qmgrd help docs/dev-setup.md.\n\n" +
 			"--temporary runs a new queue manager for tests, on free loopback ports and without passwords. It prints its\n" +
-			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see qmgrd help testing.\n" +
+			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see\n" +
+			"qmgrd help docs/testing.md.\n" +
 			"With --dev and a loopback --listen, it serves tests that were written for IBM's developer image.",
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.temporary {

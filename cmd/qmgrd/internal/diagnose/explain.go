@@ -30,7 +30,7 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 			"subscriptions would not. Nothing is changed. The command needs an administrator.\n" +
 			"All of that is about QM alone. --route also follows the message through other queue managers, as dspmqrte does,\n" +
 			"and ends with the queues on the way that are not NPMCLASS(HIGH).\n" +
-			"It exits with 10 if the put would fail, or if --route cannot follow the whole way.",
+			"It exits with 10 if the put would fail. So it does if --route cannot follow the whole way.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			request.Queue = cmp.Or(args[1:]...)

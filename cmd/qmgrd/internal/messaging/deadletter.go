@@ -46,7 +46,7 @@ var Runmqdlq = &cli.Program{
 
 QUEUE defaults to INPUTQ of the rules, and then to DEADQ of the queue manager. It waits
 for further messages unless the rules begin with WAIT(NO).
-qmgrd help triggering-and-events describes the rules.
+qmgrd help docs/triggering-and-events.md describes the rules.
 
 Examples:
   printf 'WAIT(NO)\nREASON(MQRC_Q_FULL) ACTION(RETRY)\n' | runmqdlq DLQ QM1`,
