@@ -9,6 +9,8 @@ packages_of() {
   testdata/script/*) echo ./cmd/qmgrd ;;
   cmd/qmgrd/*) printf '%s\n' ./cmd/qmgrd ./internal/tests/testnet/programs ;;
   internal/server/amqp/* | internal/wire/amqp/*) echo ./internal/tests/testnet/amqpclients ;;
+  internal/server/mqtt/* | internal/wire/mqtt/*) echo ./internal/tests/testnet/mqttclients ;;
+  internal/server/portchannel/*) printf '%s\n' ./internal/tests/testnet/{amqp,mqtt}clients ;;
   internal/network/channel/*) echo ./internal/tests/testnet/channels ;;
   internal/network/cluster/*) echo ./internal/tests/testnet/clusters ;;
   internal/daemon/nativeha/*) echo ./internal/tests/testnet/replicated ;;

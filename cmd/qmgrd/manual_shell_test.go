@@ -40,7 +40,7 @@ func newGuideShell(t *testing.T) *guideShell {
 }
 
 var (
-	printedPort  = regexp.MustCompile(`(?:\b(\w+)\.example(?:\.com)?([(:]))?\b(141\d|2379|2414|3890|4318|5672|8443|9414|9415|9443)\b`)
+	printedPort  = regexp.MustCompile(`(?:\b(\w+)\.example(?:\.com)?([(:]))?\b(141\d|1883|2379|2414|3890|4318|5672|8443|9414|9415|9443)\b`)
 	printedHost  = regexp.MustCompile(`\b\w+\.example(\.com)?\b`)
 	printedPaths = strings.NewReplacer("/shared/qmgrd", `"$TMPDIR/shared/data"`, "/var/tmp/", `"$TMPDIR"/`, "/path/to/qmgrd", `"$REPOSITORY"`)
 	address      = regexp.MustCompile(`(?:^|[ '"=/,])([a-z][\w.-]*|[\d.]{7,})[(:](\d{4,5})\b`)

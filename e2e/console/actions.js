@@ -409,13 +409,14 @@ test('a topic is released from its subscription and its object', async () => {
 });
 
 test('listeners, services and client channels are started and stopped', async () => {
-  const [listener, amqp] = await freePorts(2);
+  const [listener, amqp, mqtt] = await freePorts(3);
   qm.mqsc(`DEFINE LISTENER(EXTRA) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(${listener})
     DEFINE SERVICE(SLEEPER) SERVTYPE(SERVER) STARTCMD('/bin/sleep') STARTARG('600')
     DEFINE CHANNEL(APP.AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(${amqp})
+    DEFINE CHANNEL(APP.MQTT) CHLTYPE(MQTT) LOCLADDR('127.0.0.1') PORT(${mqtt})
     DEFINE CHANNEL(APP.SVRCONN) CHLTYPE(SVRCONN)`);
   for (const [name, object, verbs] of /** @type {const} */ ([['EXTRA', 'listener', ['Start', 'Stop']],
-    ['APP.AMQP', 'channel', ['Start', 'Stop']], ['APP.SVRCONN', 'channel', ['Stop', 'Start']]])) {
+    ['APP.AMQP', 'channel', ['Start', 'Stop']], ['APP.MQTT', 'channel', ['Start', 'Stop']], ['APP.SVRCONN', 'channel', ['Stop', 'Start']]])) {
     const row = `tr:has-text("${name}")`;
     for (const verb of verbs) {
       await act('network', press(`${verb} ${object}`, row), `${verb} ${object}('${name}')`, /AMQ\d+I/);

@@ -26,18 +26,21 @@ func (x *exec) displayChstatus() *attr.Reply {
 	q := command.Select(x.c, []string{"CHLTYPE", "CONNAME", "CURRENT", "RQMNAME", "SAVED", "STATUS", "SUBSTATE", "XMITQ",
 		"CLIENTID", "CONNECTIONS", "PORT"}, map[string][]string{"MONITOR": chstatusMonitor})
 	chlType := command.ParamOf(x.c, "CHLTYPE")
-	if command.ParamOf(x.c, "CLIENTID") != "" {
-		chlType = cmp.Or(chlType, "AMQP")
+	byClient := command.ParamOf(x.c, "CLIENTID") != ""
+	if byClient {
 		q.Always = append(q.Always, "MCAUSER", "MSGRCVD", "MSGSNT")
 	}
-	x.skip = func(row map[string]string) bool { return chlType != "" && row["CHLTYPE"] != chlType }
+	x.skip = func(row map[string]string) bool {
+		return chlType != "" && row["CHLTYPE"] != chlType || chlType == "" && byClient && !objdef.HasOwnPort(row["CHLTYPE"])
+	}
 	_, q.All = x.c.Get("ALL") // without it a channel's own name shows as little as a generic one
 	if _, saved := x.c.Get("SAVED"); saved {
 		return command.OrElse(x.showRows("CHSTATUS", q, nil), none)
 	}
 	conn, _ := x.c.Get("CONNAME")
 	xmitq, _ := x.c.Get("XMITQ")
-	if chlType != "" && chlType != "SVRCONN" || !objdef.Blank(xmitq) || !whereAllows(x.c.Where, "CHSTATUS", "CHLTYPE", "SVRCONN") {
+	if chlType == "" && byClient || chlType != "" && chlType != "SVRCONN" || !objdef.Blank(xmitq) ||
+		!whereAllows(x.c.Where, "CHSTATUS", "CHLTYPE", "SVRCONN") {
 		return command.OrElse(x.showRows("CHSTATUS", q, nil), none)
 	}
 	var rows []map[string]string

@@ -24,7 +24,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
-	"github.com/qmgrd/qmgrd/internal/server/amqp"
+	"github.com/qmgrd/qmgrd/internal/server/mqtt"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -70,7 +71,8 @@ type daemon struct {
 	store    store.Store
 	clients  *clients.Server
 	channels *channel.Engine
-	amqp     *amqp.Engine
+	ownPorts []*portchannel.Set // the AMQP channels and the MQTT channels
+	mqtt     *mqtt.Engine
 	serving  servingChannels
 	clusters *cluster.Service
 	pubsub   *distpub.Engine

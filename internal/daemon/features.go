@@ -34,7 +34,8 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addFlows,
 		d.addRehearsal,
 		d.addGroup,
-		addAdmin, // takes the status providers of those above
+		d.addMQTT, // it stops before the others, which forward its wills
+		addAdmin,  // takes the status providers of those above
 		d.addClusterDisplays,
 	} {
 		if err := add(&f); err != nil {

@@ -22,11 +22,11 @@ func (p *process) hosts() (hosted.ListenerHost, hosted.ServiceHost) {
 	return p.listeners, p.services
 }
 
-func (p *process) listenForAMQP(addr string) (net.Listener, error) {
-	if err := p.hostRefusal(); err != nil && !(p.confined() && addr == p.opt.Temporary.AMQP) {
+func (p *process) listenForChannel(addr string, backlog int) (net.Listener, error) {
+	if err := p.hostRefusal(); err != nil && !(p.confined() && (addr == p.opt.Temporary.AMQP || addr == p.opt.Temporary.MQTT)) {
 		return nil, err
 	}
-	return p.act.Listen(addr, 0)
+	return p.act.Listen(addr, backlog)
 }
 
 type (

@@ -96,20 +96,22 @@ func (d *daemon) channelSamples(emit func(obs.Sample)) {
 	}
 }
 
-// listenerWarnings says which LISTENER objects and AMQP channels could not bind their address.
+// listenerWarnings says which LISTENER objects and AMQP or MQTT channels could not bind their address.
 func (d *daemon) listenerWarnings() (warnings []string) {
 	for _, o := range d.qm.List("*", qmgr.ClassListener) {
 		if st, _ := o.RunStatus(); st.Failure != "" {
 			warnings = append(warnings, "listener "+o.Name+" "+st.Failure)
 		}
 	}
-	d.amqp.Unbound(func(channel, why string) { warnings = append(warnings, "AMQP channel "+channel+" "+why) })
+	for _, set := range d.ownPorts {
+		set.Unbound(func(channel, why string) { warnings = append(warnings, set.Type()+" channel "+channel+" "+why) })
+	}
 	return warnings
 }
 
 func (d *daemon) listenerSamples(emit func(obs.Sample)) {
 	sample := func(name, kind string, failed float64) {
-		emit(obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 while a listener or AMQP channel cannot bind its address.",
+		emit(obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 while a listener, AMQP channel or MQTT channel cannot bind its address.",
 			Labels: []string{"qmgr", "listener", "type"}, Values: []string{d.opt.Name, name, kind}, Value: failed})
 	}
 	for _, o := range d.qm.List("*", qmgr.ClassListener) {
@@ -119,5 +121,7 @@ func (d *daemon) listenerSamples(emit func(obs.Sample)) {
 			sample(o.Name, "TCP", 0)
 		}
 	}
-	d.amqp.Unbound(func(channel, _ string) { sample(channel, "AMQP", 1) })
+	for _, set := range d.ownPorts {
+		set.Unbound(func(channel, _ string) { sample(channel, set.Type(), 1) })
+	}
 }

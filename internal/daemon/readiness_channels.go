@@ -28,7 +28,7 @@ func (s *servingChannels) list(m *qmgr.Manager) []*objdef.Def {
 	s.current.Store(true) // first, so that a change during the reading is not missed
 	s.defs = nil
 	for _, def := range m.Definitions("*", objdef.ClassChannel) {
-		if def.Get("CHLTYPE") == "AMQP" || !objdef.Blank(def.Get("CERTLABL")) {
+		if objdef.HasOwnPort(def.Get("CHLTYPE")) || !objdef.Blank(def.Get("CERTLABL")) {
 			s.defs = append(s.defs, def)
 		}
 	}

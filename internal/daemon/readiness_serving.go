@@ -62,7 +62,7 @@ func (d *daemon) describeServing() *readiness.Serving {
 		}
 	}
 	for _, def := range channels {
-		if def.Get("CHLTYPE") == "AMQP" && d.amqp.IsListening(def.Name) {
+		if d.channelListens(def.Name) {
 			s.Held = append(s.Held, def.Get("PORT"))
 			s.Listeners = append(s.Listeners, readiness.Listener{Object: "CHANNEL", Name: def.Name, Host: strings.TrimSpace(def.Get("LOCLADDR")),
 				Port: def.Get("PORT")})

@@ -122,7 +122,8 @@ func (s *security) acceptsPlainPasswords(defs []*objdef.Def) bool {
 		return false
 	}
 	return s.cfg.PlainPasswords || slices.ContainsFunc(defs, func(def *objdef.Def) bool {
-		return config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP") && objdef.Blank(def.Get("SSLCIPH")) && !strings.HasPrefix(def.Name, "SYSTEM.")
+		return config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP", "MQTT") && objdef.Blank(def.Get("SSLCIPH")) &&
+			!strings.HasPrefix(def.Name, "SYSTEM.")
 	})
 }
 
@@ -198,7 +199,7 @@ func (s *security) keyFindings(in audit.Input) (list []audit.Finding) {
 	}
 	place := strings.TrimSpace(in.QueueManager().Get("SSLKEYR"))
 	needed := slices.ContainsFunc(in.Definitions, func(def *objdef.Def) bool {
-		return !objdef.Blank(def.Get("SSLCIPH")) && config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP", "RCVR", "CLUSRCVR")
+		return !objdef.Blank(def.Get("SSLCIPH")) && config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP", "MQTT", "RCVR", "CLUSRCVR")
 	})
 	if err := stored.Load(place, ""); err != nil {
 		list = append(list, finding("the key repository cannot be read: "+err.Error(), "correct the file", refreshKeys))

@@ -65,6 +65,7 @@ func (d *daemon) admitSimulated() {
 		return d.clients.Serve(ctx, hosted.CommandLineListener, d.sim.Listener)
 	})
 	d.channels.Ready()
+	d.admitToPortChannels()
 	if d.sim.Admin != nil {
 		server := web.New(d.webOptions(true))
 		d.group.Go("HTTP", func(ctx context.Context) error {

@@ -80,7 +80,7 @@ func (d *daemon) statusNow() api.Status {
 	for _, b := range d.listeners.Bound() {
 		st.Listeners = append(st.Listeners, api.Listener(b))
 	}
-	st.AMQPPorts = d.amqp.Listening()
+	st.AMQPPorts, st.MQTTPorts = d.channelPorts("AMQP"), d.channelPorts("MQTT")
 	if d.multi != nil {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}

@@ -249,7 +249,7 @@ func (d *daemon) bindEndpoints(context.Context) error {
 func (d *daemon) admit() {
 	d.listeners.Open(d.clients.Serve)
 	d.channels.Ready()
-	d.amqp.Ready(d.clients.AMQPGate())
+	d.admitToPortChannels()
 	d.socket.handOver(web.New(d.webOptions(false)))
 	d.group.Go("store files", d.watchStore)
 	d.unit.Follow(d.statusNow, d.alive)

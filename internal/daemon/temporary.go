@@ -19,9 +19,10 @@ import (
 
 // Temporary are the options of a queue manager for tests, which package temporary runs.
 type Temporary struct {
-	// Sockets stay bound between restarts. Listen, HTTP and AMQP name their addresses.
+	// Sockets stay bound between restarts. Listen, HTTP, AMQP and MQTT name their addresses.
 	Sockets []*net.TCPListener
 	AMQP    string
+	MQTT    string
 	// Confined starts no program, opens no other port, and calls no other host.
 	Confined bool
 	// Setup is MQSC that runs before Options.Scripts.

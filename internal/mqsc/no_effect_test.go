@@ -18,7 +18,7 @@ func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
 		"SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') CUSTOM('A(B)')": "CUSTOM",
 		"ALT CHL(C) CHLTYPE(CLNTCONN) QMNAME(Q2) DEFRECON(YES)":       "",
 		"ALT CHL(C) CHLTYPE(CLNTCONN) AFFINITY(NONE) CLNTWGHT(1)":     "",
-		"DEFINE CHANNEL(C) CHLTYPE(MQTT)":                             "object",
+		"DEFINE CHANNEL(C) CHLTYPE(MQTT)":                             "",
 		"DEFINE COMMINFO(C)":                                          "object",
 		"DEFINE COMMINFO(SYSTEM.DEFAULT.COMMINFO.MULTICAST) REPLACE":  "",
 		"DISPLAY QMGR CHAD":                                           "",

@@ -64,6 +64,9 @@ func (c *Conn) require(op string, id *auth.Identity, n access.Need, e mqi.Event)
 
 // mayConnect checks MQCONN.
 func (c *Conn) mayConnect() error {
+	if c.opt.topicClient != nil {
+		return nil
+	}
 	e := c.event(0)
 	e.Qualifier = mqi.MQRQ_CONN_NOT_AUTHORIZED
 	return c.require("MQCONN", &c.who, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.Connect}, e)

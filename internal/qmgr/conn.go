@@ -68,6 +68,8 @@ type ConnectOptions struct {
 	Recycle func(buf []byte)
 	// NoLookupWait makes a call fail with 2063 instead of waiting for the directory, for a goroutine that serves many users.
 	NoLookupWait bool
+
+	topicClient *TopicClient // only ConnectTopicClient sets it
 }
 
 // Conn is a connection: handles and at most one unit of work. Its verbs are meant for one goroutine at a time; a call

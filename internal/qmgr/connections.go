@@ -191,7 +191,7 @@ func (cs *Connections) ClientHost() ClientHost {
 	return nil
 }
 
-// Clients returns the connections of the programs that use the client protocol or AMQP.
+// Clients returns the connections of the programs that use the client protocol, AMQP or MQTT.
 func (cs *Connections) Clients() []*Conn {
 	return slices.DeleteFunc(cs.list(), func(c *Conn) bool { return c.opt.Broken == nil || c.opt.Internal || c.opt.Partner != "" })
 }

@@ -89,7 +89,7 @@ func (c *Conn) deliverGathered(by any) error {
 			}
 			switch rc := m.sendCopy(u, p, s); {
 			case rc != 0:
-				u.discardOne(discard.SubscriberUnavailable, p.topic)
+				u.discardCopy(s, p.topic)
 			case p.handed:
 				handed++
 			default:

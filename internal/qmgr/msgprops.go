@@ -35,7 +35,9 @@ func (g *getting) shape(head *msghead.Head, body []byte) *shaped {
 	if md.Expiry = mqi.MQEI_UNLIMITED; head.Expire != 0 { // reading the clock for each message is not for nothing
 		md.Expiry = msghead.ExpiryLeft(g.c.m.opt.Clock.Now(), head.Expire)
 	}
-	if len(head.Props) > 0 || hasHeader(md.Format) {
+	if g.c.opt.topicClient != nil && g.parked != nil {
+		g.parked.properties = head.Props
+	} else if len(head.Props) > 0 || hasHeader(md.Format) {
 		c := g.propControl()
 		if !c.Handle && plainGetter(c) && md.Format != mqi.MQFMT_RF_HEADER_2 && onlyPubsub(head.Props) {
 			return out.inVersion(g.md.Version) // the usual publication, without reading its properties

@@ -68,6 +68,9 @@ func (c *Conn) open(ctx context.Context, op string, od *mqi.OD, options int32) (
 	if od.Version < 1 || od.Version > 4 {
 		return fail(mqi.MQRC_OD_ERROR)
 	}
+	if t := c.opt.topicClient; t != nil && od != &t.od { // it has not shown CONNECT
+		return fail(mqi.MQRC_NOT_AUTHORIZED)
+	}
 	if rc := checkOpenOptions(options); rc != 0 {
 		return fail(rc)
 	}

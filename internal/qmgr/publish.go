@@ -95,7 +95,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	if od.Version >= 4 {
 		text = od.ObjectString
 	}
-	full, obj, err := m.topicOf(name, text)
+	full, obj, err := c.topicOf(name, text)
 	if err != nil {
 		return mqi.Wrap(op, shown, pubsubRC(err), err)
 	}
@@ -169,7 +169,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 		rc = mdcheck.Version2(&p.head.MD, len(p.body), false)
 	}
 	if rc == 0 {
-		rc = c.putProps(p.head, pmo, p.body, true)
+		rc = p.addProperties()
 	}
 	if rc == 0 {
 		rc = c.checkPublish(h, &p.head.MD, pmo, len(p.body))
@@ -195,7 +195,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	if pmo.Version >= 3 {
 		pub.level = uint8(pmo.PubLevel)
 	}
-	pub.waitsForGroup = c.waitsForGroup()
+	pub.waitsForGroup, pub.clears = c.waitsForGroup(), c.opt.topicClient.clears()
 	pub.setDeliveryRule(&attrs)
 	p.pub = pub
 	return 0
@@ -223,6 +223,8 @@ func (p *putting) stageOnTopic() mqi.RC {
 		if rc := p.stageRetained(); rc != 0 {
 			return rc
 		}
+	} else if pub.clears {
+		p.stageClear()
 	}
 	c.overdueCopies(p.by)
 	subs := pub.recipients(pub.candidates(c.matches[:0]))

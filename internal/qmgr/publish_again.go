@@ -25,7 +25,7 @@ type lastPublished struct {
 // mayRepeat reports whether the call is of a kind that Put1Again can repeat.
 func (p *putting) mayRepeat() bool {
 	md, options := p.md, p.pmo.Options
-	return options&^(againOptions|mqi.MQPMO_RETAIN) == 0 && options&mqi.MQPMO_ASYNC_RESPONSE != 0 &&
+	return options&^(againOptions|mqi.MQPMO_RETAIN) == 0 && (options&mqi.MQPMO_ASYNC_RESPONSE != 0 || p.c.opt.topicClient != nil) &&
 		(md.MsgID.IsZero() || options&mqi.MQPMO_NEW_MSG_ID != 0) && len(p.h.res.path) == 0 && !hasHeader(md.Format) && md.ReplyToQ == ""
 }
 
@@ -37,14 +37,15 @@ func (p *putting) runOnce(qm *Def) error {
 	last := &p.c.put1.last
 	last.qm, last.pmo, p.attrs = qm, *p.pmo, &last.attrs
 	err := p.run()
-	if err == nil && p.reused != nil && p.matched == 0 && p.head.Props == nil && p.head.Expire == 0 && !p.persistent() && !p.c.spillFailed {
+	if err == nil && p.reused != nil && p.matched == 0 && (p.head.Props == nil || p.c.opt.topicClient != nil) && p.head.Expire == 0 &&
+		!p.persistent() && !p.c.spillFailed {
 		last.head, p.c.repeatsPut1 = *p.head, true
 	}
 	return err
 }
 
 // Put1Again repeats the connection's last call, an asynchronous MQPUT1, with another topic string and other data, which stay the
-// caller's. With false the message has to be put by Put1.
+// caller's. With false the message has to be put by Put1. So does one of a TopicClient that fails, because that needs the error.
 func (c *Conn) Put1Again(topic string, body []byte) bool {
 	if !c.repeatsPut1 || len(body) > retain.InlineBody || c.begin("MQPUT1", "") != nil { // which ends what could be repeated
 		return false
@@ -65,7 +66,7 @@ func (c *Conn) Put1Again(topic string, body []byte) bool {
 	pub, err := subs.tree.OpenBriefly(topic, c.opt.ApplName)
 	if err != nil {
 		c.countAsync(nil, mqi.MQOT_TOPIC, "", md, &last.pmo, mqi.Wrap("MQPUT1", topic, pubsubRC(err), err))
-		return true
+		return c.opt.topicClient == nil
 	}
 	defer subs.tree.ClosePublisher(pub)
 	if pub.ResolveAll(subs.tree) != last.attrs {
@@ -75,7 +76,9 @@ func (c *Conn) Put1Again(topic string, body []byte) bool {
 	if last.pmo.Options&mqi.MQPMO_RETAIN == 0 {
 		m.Discarded(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: topic})
 	} else if rc := subs.mayRetain(pub, c.uncommittedTopics()); rc != 0 {
-		err = mqi.E("MQPUT1", topic, rc)
+		if err = mqi.E("MQPUT1", topic, rc); c.opt.topicClient != nil {
+			return false
+		}
 	} else {
 		md.MsgID = m.newID("AMQ ")
 		if last.pmo.Options&mqi.MQPMO_NEW_CORREL_ID != 0 {

@@ -30,6 +30,7 @@ type publication struct {
 	retained bool // from the store of retained publications
 	by       any  // not nil: copies go to gets that wait, in this one's name (Waker)
 	lent     bool // body is the caller's, for the verb
+	clears   bool // see TopicMessage.Retain
 	handed   bool // the last copy went to a get that waited
 	copy     msghead.Head
 
@@ -68,7 +69,7 @@ func (p *publication) mustWait(rc mqi.RC) bool {
 
 // requires reports whether the publication fails if a subscription cannot have its copy.
 func (p *publication) requires(s *pubsub.Sub) bool {
-	return p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable
+	return p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable && !cfgOf(s).inbox
 }
 
 // deadLetters reports whether a copy that cannot be put goes to the dead-letter queue.
@@ -116,6 +117,8 @@ func (p *publication) excludes(s *pubsub.Sub, nowMillis int64) discard.Reason {
 		return discard.NewOnly
 	case p.arrival != nil && state.existedAt(p.arrival.DeliveredUpTo) && !(p.arrival.afterReplay && state.newOnly):
 		return discard.RetainedEarlier
+	case cfg.hidesTopic(p.topic):
+		return discard.DollarTopic
 	case !p.selected(cfg.sel):
 		return discard.SelectorMismatch
 	}
@@ -172,7 +175,7 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 			p.refusal = rc
 			return mqi.MQRC_PUBLICATION_FAILURE
 		}
-		u.discardOne(discard.SubscriberUnavailable, p.topic)
+		u.discardCopy(s, p.topic)
 	}
 	return 0
 }
@@ -192,14 +195,14 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	head, body := p.copyFor(cfg)
 	u.putter = p.waiter()
 	rc := m.putCopy(u, p, s, cfg, head, body)
-	if rc != 0 && cfg.queue != nil && cfg.queue.isDead() {
+	if rc != 0 && cfg.queue != nil && !cfg.inbox && cfg.queue.isDead() {
 		if now := m.renewed(s, cfg); now != nil {
 			cfg = now
 			head, body = p.copyFor(cfg)
 			rc = m.putCopy(u, p, s, cfg, head, body)
 		}
 	}
-	if (p.arrival != nil || rc != 0) && (rc == 0 || p.requires(s) || p.deadLetters()) && !s.Owner.(*subState).gone.Load() {
+	if (p.arrival != nil || rc != 0) && (rc == 0 || p.requires(s) || p.deadLetters() && !cfg.inbox) && !s.Owner.(*subState).gone.Load() {
 		p.judgeCopy(mover.Destination{Queue: cfg.dest, QMgr: cfg.destQMgr}, rc, head, body)
 	}
 	if rc == 0 {
@@ -255,6 +258,9 @@ func (p *publication) copyFor(cfg *subCfg) (*msghead.Head, []byte) {
 	md := &h.MD
 	if !cfg.keepCorrel {
 		md.CorrelID = cfg.correl
+	}
+	if cfg.inbox && (p.clears || p.opts&mqi.MQPMO_RETAIN != 0) {
+		md.CorrelID[RetainedMark] = 1
 	}
 	md.UserIdentifier, md.AccountingToken, md.ApplIdentityData = cfg.user, cfg.account, cfg.applID
 	md.PutApplType, md.PutApplName = mqi.MQAT_QMGR_PUBLISH, mqi.Cut(p.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)

@@ -3,7 +3,6 @@ package qmgr
 import (
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -62,7 +61,7 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 			} else if subs.m.sendCopy(u, pub, s) == 0 {
 				u.sent = append(u.sent, s)
 			} else {
-				u.discardOne(discard.SubscriberUnavailable, c.Topic)
+				u.discardCopy(s, c.Topic)
 			}
 		}
 		c.Seen, c.Recovered = newest, false

@@ -91,19 +91,24 @@ func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, topics []string) erro
 	for part := range slices.Chunk(topics, clearOneByOne) {
 		u := &uow{}
 		for _, topic := range part {
-			p := &publication{m: m, topic: topic}
-			p.record = &record.Record{Version: p.nextVersion(m.opt.Clock.Now().UnixNano(), true)}
-			p.record.Local = subs.tree.Resolve(topic, pubsub.PUBSCOPE) == "QMGR"
-			if !p.record.Local {
-				p.owed = m.opt.Distributor.Reach(topic)
-			}
-			p.stageRecord(u)
+			subs.stageGlobalClear(u, topic)
 		}
 		if err := m.commit(u); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (subs *Subscriptions) stageGlobalClear(u *uow, topic string) {
+	m := subs.m
+	p := &publication{m: m, topic: topic}
+	p.record = &record.Record{Version: p.nextVersion(m.opt.Clock.Now().UnixNano(), true)}
+	p.record.Local = subs.tree.Resolve(topic, pubsub.PUBSCOPE) == "QMGR"
+	if !p.record.Local {
+		p.owed = m.opt.Distributor.Reach(topic)
+	}
+	p.stageRecord(u)
 }
 
 // isPrivate reports whether the publication that p's topic retains was put here, for this queue manager only.

@@ -193,7 +193,7 @@ func (m *Manager) ConnRows(f ConnFilter) []map[string]string {
 		c.connNames(row, "CONN")
 		row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
 		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID") + c.opt.ApplName
-		if row["CLIENTID"] = ""; c.opt.ApplType == mqi.MQAT_AMQP {
+		if row["CLIENTID"] = ""; c.opt.ApplType == mqi.MQAT_AMQP || c.opt.topicClient != nil {
 			row["CLIENTID"] = c.opt.ApplName
 		}
 		row["UOWSTATE"], row["UOWSTDA"], row["UOWSTTI"] = "NONE", "", ""

@@ -27,6 +27,7 @@ var (
 type subOptions struct {
 	topic         string // the full topic string
 	group, shared bool
+	inbox         bool
 	newOnly       bool  // it gets no retained publications
 	by            *Conn // nil unless it comes from MQSUB
 }
@@ -62,7 +63,7 @@ func (subs *Subscriptions) begin(change *Change) *creation {
 // add returns the managed queue, or nil if the subscription has none.
 func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (queue *Object, err error) {
 	subs, work := n.subs, &n.work
-	d.SetSubExtra(objdef.SubExtra{Topic: opt.topic, Group: opt.group, Shared: opt.shared, Expires: subs.expiryOf(d)})
+	d.SetSubExtra(objdef.SubExtra{Topic: opt.topic, Group: opt.group, Shared: opt.shared, Inbox: opt.inbox, Expires: subs.expiryOf(d)})
 	if d.Get("DESTCLAS") == "MANAGED" {
 		if queue, err = n.addManagedQueue(ctx, d, opt.topic); err != nil {
 			return nil, err

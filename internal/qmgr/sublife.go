@@ -33,7 +33,7 @@ type subState struct {
 // subCfg is what a publication asks of a subscription, parsed once per definition.
 type subCfg struct {
 	dest, destQMgr string
-	queue          *Queue // of a managed subscription
+	queue          *Queue // of a managed subscription, or an inbox
 	correl         mqi.ID
 	keepCorrel     bool  // copies keep the publisher's CorrelId
 	priority       int32 // -3 as published, -1 as the queue says, 0..9
@@ -43,6 +43,8 @@ type subCfg struct {
 	userData       string
 	sel            *selector.Selector
 	reqOnly        bool
+	inbox          bool // see inbox.go
+	hidesDollar    bool
 	psprop         string
 	expires        int64 // Unix milliseconds, 0 never
 }
@@ -57,10 +59,11 @@ func cfgOf(s *pubsub.Sub) *subCfg {
 }
 
 func (subs *Subscriptions) parseConfig(d *Def) *subCfg {
+	extra := d.SubExtra()
 	c := &subCfg{dest: d.Get("DEST"), destQMgr: d.Get("DESTQMGR"), user: contextUser(d.Get("SUBUSER")),
 		applID: d.Get("PUBAPPID"), userData: d.Get("USERDATA"), reqOnly: d.Yes("REQONLY"), psprop: d.Get("PSPROP"),
-		expires: d.SubExtra().Expires}
-	if d.Get("DESTCLAS") == "MANAGED" {
+		expires: extra.Expires, inbox: extra.Inbox, hidesDollar: extra.Inbox && strings.IndexAny(extra.Topic, "#+") == 0}
+	if d.Get("DESTCLAS") == "MANAGED" || c.inbox {
 		if o := subs.m.Lookup(ClassQueue, c.dest); o != nil {
 			c.queue = o.Queue
 		}

@@ -109,10 +109,14 @@ func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, u
 			continue
 		}
 		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true}
-		if !pub.selected(cfg.sel) {
+		if !pub.selected(cfg.sel) || cfg.hidesTopic(at.Topic) {
 			continue
 		}
 		rc := subs.m.sendCopy(u, pub, s)
+		if rc != 0 && cfg.inbox { // the publication is still retained, so it is not dead-lettered
+			u.discardCopy(s, at.Topic)
+			continue
+		}
 		if rc != 0 && subs.tree.Resolve(pub.topic, pubsub.USEDLQ) == "YES" {
 			pub.useDLQ = true
 			rc = subs.m.sendCopy(u, pub, s)

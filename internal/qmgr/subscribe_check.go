@@ -53,6 +53,8 @@ func (s *subscribing) check() mqi.RC {
 	durable := s.asks(mqi.MQSO_DURABLE)
 	named := strings.TrimRight(sd.SubName, " \x00") != ""
 	switch {
+	case s.c.opt.topicClient != nil:
+		return mqi.MQRC_NOT_AUTHORIZED
 	case m.pubsubOff():
 		return mqi.MQRC_PUBSUB_INHIBITED
 	case s.asks(mqi.MQSO_FAIL_IF_QUIESCING) && s.c.quiescing() != 0:

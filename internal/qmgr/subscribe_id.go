@@ -28,7 +28,7 @@ func (s *subscribing) openByID(ctx context.Context) (queue, hsub Handle, err err
 	}
 	o := objs[0]
 	d, sub := o.Def(), o.sub.Load()
-	if d == nil || sub == nil || sub.ID != s.sd.SubID || ReservedForProxy(name, d) {
+	if d == nil || sub == nil || sub.ID != s.sd.SubID || ReservedForProxy(name, d) || d.SubExtra().Inbox {
 		return 0, 0, mqi.E("MQSUB", id, mqi.MQRC_NO_SUBSCRIPTION)
 	}
 	if err := s.mayOpenByID(d, &sub.Owner.(*subState).held); err != nil {

@@ -17,6 +17,9 @@ func (s *subscribing) resume(o *Object) (Handle, Handle, error) {
 	if ps == nil {
 		return 0, 0, s.fail(mqi.MQRC_NO_SUBSCRIPTION)
 	}
+	if d.SubExtra().Inbox { // it belongs to an MQTT session
+		return 0, 0, s.fail(mqi.MQRC_SUBSCRIPTION_IN_USE)
+	}
 	want := auth.Resume
 	if s.asks(mqi.MQSO_ALTER) {
 		want = auth.Subscribe

@@ -1,6 +1,11 @@
 package qmgr
 
-import "strings"
+import (
+	"math"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+)
 
 // ServerConn is what a channel prescribes to the clients that start it.
 type ServerConn struct {
@@ -23,19 +28,22 @@ type ServerConn struct {
 }
 
 // ServerConn finds a server-connection channel. chlType is that of the channel named, blank when there is none; only for
-// SVRCONN and AMQP are the values filled in.
+// SVRCONN, AMQP and MQTT are the values filled in.
 func (m *Manager) ServerConn(name string) (sc ServerConn, chlType string) {
 	o := m.Lookup(ClassChannel, name)
 	if o == nil {
 		return ServerConn{}, ""
 	}
 	d := o.Def()
-	if chlType = d.Get("CHLTYPE"); chlType != "SVRCONN" && chlType != "AMQP" {
+	if chlType = d.Get("CHLTYPE"); chlType != "SVRCONN" && !objdef.HasOwnPort(chlType) {
 		return ServerConn{}, chlType
 	}
 	num := func(key string) int32 { return int32(d.Int(key)) }
 	sc = ServerConn{Name: name, MaxMsg: num("MAXMSGL"), MaxInst: num("MAXINST"), MaxInstC: num("MAXINST"), SSLCiph: d.Get("SSLCIPH"),
 		SSLPeer: d.Get("SSLPEER"), CertLabel: d.Get("CERTLABL"), NeedCert: d.Get("SSLCAUTH") == "REQUIRED"}
+	if chlType == "MQTT" { // it has no such attributes
+		sc.MaxInst, sc.MaxInstC = math.MaxInt32, math.MaxInt32
+	}
 	if chlType == "SVRCONN" {
 		sc.Heartbeat, sc.ShareCnv, sc.Disconnect, sc.MaxInstC = num("HBINT"), num("SHARECNV"), num("DISCINT"), num("MAXINSTC")
 		sc.Stopped = o.stopped.Load()

@@ -68,6 +68,8 @@ type Waiting struct {
 	in     bool                                  // it waits, or has been woken and not resumed
 	f      *found                                // what Finish is to take; nil if it is to search
 	start  func() ([]byte, int, GetState, error) // what Finish is to begin with, on a shared queue
+
+	properties []byte // see Stored
 }
 
 // A get that has examined so many messages returns GetBlocks, so that it does not hold up its caller.

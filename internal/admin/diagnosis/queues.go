@@ -59,6 +59,9 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	if o == nil || o.Queue == nil {
 		return nil // deleted meanwhile
 	}
+	if strings.HasPrefix(q.Name, qmgr.InboxPrefix) {
+		return sessionProblems(q)
+	}
 	add := func(applies, severe bool, name string, cause func() string) {
 		if applies {
 			list = append(list, problem{severe, name, cause})

@@ -19,10 +19,17 @@ func (x *Request) findChannel() (*qmgr.Object, *attr.Reply) {
 	if r != nil {
 		return nil, r
 	}
-	if t := command.ParamOf(x.c, "CHLTYPE"); t != "" && t != objdef.ChlType(o.Def().Kind) {
-		return nil, command.WrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
+	if r := x.checkChannelType(o); r != nil {
+		return nil, r
 	}
 	return o, nil
+}
+
+func (x *Request) checkChannelType(o *qmgr.Object) *attr.Reply {
+	if t := command.ParamOf(x.c, "CHLTYPE"); t != "" && t != objdef.ChlType(o.Def().Kind) {
+		return command.WrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
+	}
+	return nil
 }
 
 // channelCommand answers a command for a type of channel that has no handler.

@@ -315,6 +315,11 @@ func (x *Request) delete() *attr.Reply {
 
 // checkDelete refuses to delete an object that is in use.
 func (x *Request) checkDelete(o *qmgr.Object) *attr.Reply {
+	if o.Class == objdef.ClassChannel {
+		if r := x.checkChannelType(o); r != nil {
+			return r
+		}
+	}
 	if r := x.aloneIfBusy(o); r != nil {
 		return r
 	}

@@ -45,7 +45,7 @@ func Includes(d *objdef.Def) bool {
 	case "QLOCAL":
 		return d.Get("DEFTYPE") == "PREDEFINED"
 	case "SUB":
-		return d.Get("DURABLE") != "NO" && d.Get("SUBTYPE") != "PROXY"
+		return d.Get("DURABLE") != "NO" && d.Get("SUBTYPE") != "PROXY" && !d.SubExtra().Inbox // no command defines an MQTT session
 	}
 	return true
 }

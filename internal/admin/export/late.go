@@ -77,7 +77,7 @@ func (e *exporter) makesSubs() bool {
 		return false
 	}
 	for _, o := range e.m.List("*", objdef.ClassSub) {
-		if d := o.Def(); d != nil && d.Name != qmgr.TemplateSub && d.Get("DURABLE") != "NO" && d.Get("SUBTYPE") != "PROXY" && e.o.named(o.Name) {
+		if d := o.Def(); d != nil && d.Name != qmgr.TemplateSub && Includes(d) && e.o.named(o.Name) {
 			return true
 		}
 	}

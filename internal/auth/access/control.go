@@ -22,7 +22,7 @@ type Host interface {
 	// Def returns nil if there is no such object.
 	Def(objdef.Class, string) *objdef.Def
 	Defs(objdef.Class) []*objdef.Def
-	// MCAUser is that of a SVRCONN or AMQP channel.
+	// MCAUser is that of a SVRCONN, AMQP or MQTT channel.
 	MCAUser(channel string) string
 	// ConnectedUsers returns the groups of the newest connection of each user whose groups were found by name.
 	ConnectedUsers() map[string][]string

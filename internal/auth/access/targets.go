@@ -47,7 +47,7 @@ var Targets = []Target{
 	{[]string{"SERVICE"}, strings.Fields("STARTCMD STARTARG STOPCMD STOPARG STDOUT STDERR"),
 		"CHG or SYSTEM on the queue manager, because the program runs as the queue manager's user", func(change) [][]Need { return fullControl }},
 	{strings.Fields("SDR SVR"), []string{"XMITQ", "CONNAME"}, "GET or CHG on the transmission queue", onQueue("XMITQ", auth.Get, auth.Change)},
-	{strings.Fields("SVRCONN AMQP SDR SVR CLUSSDR RCVR RQSTR CLUSRCVR"), []string{"MCAUSER", "USECLTID"},
+	{strings.Fields("SVRCONN AMQP MQTT SDR SVR CLUSSDR RCVR RQSTR CLUSRCVR"), []string{"MCAUSER", "USECLTID"},
 		"ALTUSR on the queue manager, to name another user or to define a client channel with a blank MCAUSER. CHG or SYSTEM on the queue manager if the channel " +
 			"would run as an administrator, as a new receiving channel with a blank MCAUSER does", channelUser},
 }
@@ -130,14 +130,14 @@ func triggeredProgram(c change) (needs [][]Need) {
 // defaultsAreRisky reports whether blank attributes give a new object a target too: full authority, any user that a client
 // asserts, or every local queue.
 func defaultsAreRisky(d *objdef.Def) bool {
-	if kind := d.Get("CHLTYPE"); kind == "SVRCONN" || kind == "AMQP" {
+	if kind := d.Get("CHLTYPE"); kind == "SVRCONN" || objdef.HasOwnPort(kind) {
 		return objdef.Blank(d.Get("MCAUSER")) || d.Get("USECLTID") == "YES"
 	}
 	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR"}, d.Get("CHLTYPE"))
 }
 
 func channelUser(c change) [][]Need {
-	user, forClients := c.text("MCAUSER"), c.Get("CHLTYPE") == "SVRCONN" || c.Get("CHLTYPE") == "AMQP"
+	user, forClients := c.text("MCAUSER"), c.Get("CHLTYPE") == "SVRCONN" || objdef.HasOwnPort(c.Get("CHLTYPE"))
 	if user == "" && !forClients {
 		return fullControl
 	}

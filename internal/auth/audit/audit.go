@@ -50,6 +50,7 @@ type checker struct {
 	rules          []auth.Rule
 	records        []auth.Record
 	findings       []Finding
+	topicsOnly     bool // while an MQTT channel is checked, whose clients need no CONNECT
 }
 
 // Check reports who can connect without credentials, and the settings that do not protect.

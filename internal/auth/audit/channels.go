@@ -65,6 +65,8 @@ func (c *checker) checkChannel(d *objdef.Def) {
 		}
 	case "AMQP":
 		c.checkAMQPClients(d)
+	case "MQTT":
+		c.checkMQTTClients(d)
 	case "RCVR", "RQSTR", "CLUSRCVR", "SVR":
 		if !hasExit && !strings.HasPrefix(d.Name, "SYSTEM.DEF.") && !strings.HasPrefix(d.Name, "SYSTEM.AUTO.") {
 			c.checkPartners(d)
@@ -83,7 +85,7 @@ func (c *checker) checkClients(d *objdef.Def) {
 		c.checkCertificateHolders(d, attempt)
 		return
 	}
-	if access := c.clientAccess(attempt); access != nil {
+	if access := c.clientAccess(attempt); access != nil && !isSet(d, "JAASCFG") {
 		c.add(title(d)+" admits clients without credentials:"+lines(access), c.requirePasswords()...)
 		return
 	}
@@ -109,6 +111,23 @@ func (c *checker) checkAMQPClients(d *objdef.Def) {
 			c.add(title(d)+" admits clients without credentials:"+lines(access), c.requirePasswords()...)
 		}
 	}
+}
+
+// checkMQTTClients is checkAMQPClients for an MQTT channel. With JAASCFG, it admits nobody without a password.
+func (c *checker) checkMQTTClients(d *objdef.Def) {
+	c.topicsOnly = true
+	defer func() { c.topicsOnly = false }()
+	if !isSet(d, "JAASCFG") || d.Get("USECLTID") == "YES" {
+		c.checkAMQPClients(d)
+	}
+}
+
+// admits reports whether an authority lets its holder use the kind of channel that is being checked.
+func (c *checker) admits(a auth.Auth) bool {
+	if c.topicsOnly {
+		return a&(auth.Publish|auth.Subscribe) != 0
+	}
+	return a&auth.Connect != 0
 }
 
 // checkCertificateHolders reports a channel on which nothing ties a certificate to a user.
@@ -153,7 +172,7 @@ func (c *checker) assertableUsers(rules []auth.Rule) []string {
 	}
 	for _, r := range c.records {
 		switch {
-		case r.Auths&auth.Connect == 0:
+		case !c.admits(r.Auths):
 		case r.EntityType == auth.Group:
 			users = append(users, memberOf+r.Entity)
 		default:
@@ -187,7 +206,7 @@ func (c *checker) authority(id auth.Identity) string {
 		}
 	}
 	switch {
-	case all&auth.Connect != 0:
+	case c.admits(all):
 		return describeGrants(objects)
 	case c.authInfo != nil && isSet(c.authInfo, "AUTHORMD") && c.authInfo.Get("AUTHORMD") != "OS":
 		return "any authority that the directory's groups give this name"

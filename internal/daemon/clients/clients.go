@@ -20,9 +20,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/server/fap"
 	"github.com/qmgrd/qmgrd/internal/server/fap/engine"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -96,8 +96,8 @@ func New(o Options) *Server {
 // Remote returns the protocol server of the client channels.
 func (c *Server) Remote() *fap.Server { return c.srv }
 
-// AMQPGate applies the checks and limits of client channels to AMQP channels.
-func (c *Server) AMQPGate() amqp.Gate { return amqpGate{c} }
+// Gate applies the checks and limits of client channels to AMQP and MQTT channels.
+func (c *Server) Gate() portchannel.Gate { return portGate{c} }
 
 // Quiesce tells clients and local programs that the queue manager is ending. Clients that stay are disconnected, as by STOP CHANNEL.
 func (c *Server) Quiesce() {

@@ -18,6 +18,7 @@ import (
 const (
 	TestChannel     = "TEST.SVRCONN"
 	TestAMQPChannel = "TEST.AMQP"
+	TestMQTTChannel = "TEST.MQTT"
 )
 
 // Temporary makes every client an administrator, except where the test has set up security of its own.
@@ -60,7 +61,7 @@ func (t *Temporary) RecordChanged(def *objdef.Def) {
 
 // Admit implements access.Exception.
 func (t *Temporary) Admit(_ *access.ClientAttempt, p *auth.Policy, at *auth.Attempt, dir auth.Directory) (auth.Outcome, auth.Account) {
-	builtIn := at.Channel == TestChannel || at.Channel == TestAMQPChannel
+	builtIn := at.Channel == TestChannel || at.Channel == TestAMQPChannel || at.Channel == TestMQTTChannel
 	if t.Dev && !builtIn {
 		return t.admitByException(p, at, dir)
 	}

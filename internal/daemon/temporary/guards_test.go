@@ -29,7 +29,7 @@ func freePort(t *testing.T) int {
 
 func TestPortsAndDirectoryArePrivate(t *testing.T) {
 	s := start(t, "")
-	if len(s.sockets) != 3 {
+	if len(s.sockets) != 4 {
 		t.Errorf("%d sockets", len(s.sockets))
 	}
 	for _, l := range s.sockets {

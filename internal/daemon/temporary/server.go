@@ -40,8 +40,10 @@ ALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')
 REFRESH SECURITY TYPE(CONNAUTH)
 `
 
-const amqpSetup = `DEFINE CHANNEL(TEST.AMQP) CHLTYPE(AMQP) MCAUSER('mqm') MAXMSGL(104857600) LOCLADDR('127.0.0.1') PORT(%d)
+const portSetup = `DEFINE CHANNEL(TEST.AMQP) CHLTYPE(AMQP) MCAUSER('mqm') MAXMSGL(104857600) LOCLADDR('127.0.0.1') PORT(%d)
 START CHANNEL(TEST.AMQP)
+DEFINE CHANNEL(TEST.MQTT) CHLTYPE(MQTT) MCAUSER('mqm') LOCLADDR('127.0.0.1') PORT(%d)
+START CHANNEL(TEST.MQTT)
 `
 
 // ErrEnded is the result of a request to a server that has ended.
@@ -53,7 +55,7 @@ type Options struct {
 	Scripts []string // files or directories of MQSC, which run once
 	Lenient bool     // as daemon.Options.Lenient
 	Listen  string   // a loopback address for clients; a free port if empty
-	// Standalone adds AMQP and HTTP, admits clients on every channel, skips disk syncs, and confines the queue manager as
+	// Standalone adds AMQP, MQTT and HTTP, admits clients on every channel, skips disk syncs, and confines the queue manager as
 	// daemon.Temporary describes.
 	Standalone bool
 	Dev        bool // adds the developer objects; needs Standalone
@@ -73,6 +75,7 @@ type Endpoints struct {
 	Port         int    `json:"port"`
 	ConnName     string `json:"connName"`
 	AMQP         string `json:"amqp"`
+	MQTT         string `json:"mqtt"`
 	HTTP         string `json:"http"`
 	Data         string `json:"data"`
 }
@@ -88,7 +91,7 @@ type Server struct {
 	endOnce  sync.Once
 
 	turn    invariants.Turn
-	sockets []*net.TCPListener // for clients, AMQP and HTTP; they stay bound, so that nothing takes a port during a restart
+	sockets []*net.TCPListener // for clients, AMQP, MQTT and HTTP; they stay bound, so that nothing takes a port during a restart
 	current *run               // nil while stopped
 	failure error              // of a restart through HTTP
 	closed  bool
@@ -152,14 +155,16 @@ func (s *Server) create(ctx context.Context, o Options) error {
 		}}
 	if o.Standalone {
 		amqp, amqpErr := s.bind("127.0.0.1:0")
+		mqtt, mqttErr := s.bind("127.0.0.1:0")
 		web, webErr := s.bind("127.0.0.1:0")
-		if err := cmp.Or(amqpErr, webErr); err != nil {
+		if err := cmp.Or(amqpErr, mqttErr, webErr); err != nil {
 			return err
 		}
-		s.AMQP, s.HTTP = "amqp://"+amqp.String(), "http://"+web.String()
+		s.AMQP, s.MQTT, s.HTTP = "amqp://"+amqp.String(), "mqtt://"+mqtt.String(), "http://"+web.String()
 		temporary.Access = &devaccess.Temporary{Dev: o.Dev}
 		s.options.HTTP, s.options.HTTPInsecure = web.String(), true
-		temporary.AMQP, temporary.Setup = amqp.String(), clientSetup+fmt.Sprintf(amqpSetup, amqp.Port)
+		temporary.AMQP, temporary.MQTT = amqp.String(), mqtt.String()
+		temporary.Setup = clientSetup + fmt.Sprintf(portSetup, amqp.Port, mqtt.Port)
 	}
 	err = s.start(ctx)
 	s.options.Scripts, temporary.Setup = nil, "" // a restart must not undo what a test has altered

@@ -990,6 +990,7 @@ var enum156 = []EnumVal{
 	{Word: "CLUSRCVR", Const: "MQCHT_CLUSRCVR", Num: mqi.MQCHT_CLUSRCVR, HasNum: true},
 	{Word: "SVRCONN", Const: "MQCHT_SVRCONN", Num: mqi.MQCHT_SVRCONN, HasNum: true},
 	{Word: "AMQP", Const: "MQCHT_AMQP", Num: mqi.MQCHT_AMQP, HasNum: true},
+	{Word: "MQTT", Const: "MQCHT_MQTT", Num: mqi.MQCHT_MQTT, HasNum: true},
 }
 
 var enum157 = []EnumVal{
@@ -3978,7 +3979,7 @@ var verbs = [...]Verb{
 	{Verb: "DELETE", Object: "AUTHREC", NeedName: NameNone, Priority: 1, Required: []string{"OBJTYPE", "PRINCIPAL|GROUP", "PROFILE?OBJTYPE=QUEUE,CHANNEL,TOPIC,PROCESS,NAMELIST,AUTHINFO,CLNTCONN,COMMINFO,LISTENER,SERVICE,RQMNAME"}, Optional: []string{"GROUP", "IGNSTATE", "OBJTYPE", "PRINCIPAL", "PROFILE"}, Success: "AMQ8863I", PCF: "MQCMD_DELETE_AUTH_REC", PCFNum: mqi.MQCMD_DELETE_AUTH_REC},
 	{Verb: "DELETE", Object: "BUFFPOOL", NeedName: NameOptional, Priority: 3},
 	{Verb: "DELETE", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 1, Success: "AMQ8588I", PCF: "MQCMD_DELETE_CF_STRUC", PCFNum: mqi.MQCMD_DELETE_CF_STRUC},
-	{Verb: "DELETE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLTABLE", "CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8015I", PCF: "MQCMD_DELETE_CHANNEL", PCFNum: mqi.MQCMD_DELETE_CHANNEL},
+	{Verb: "DELETE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLTABLE", "CHLTYPE", "CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8015I", PCF: "MQCMD_DELETE_CHANNEL", PCFNum: mqi.MQCMD_DELETE_CHANNEL},
 	{Verb: "DELETE", Object: "COMMINFO", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8857I", PCF: "MQCMD_DELETE_COMM_INFO", PCFNum: mqi.MQCMD_DELETE_COMM_INFO},
 	{Verb: "DELETE", Object: "ESQL", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8982I"},
 	{Verb: "DELETE", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8982I"},

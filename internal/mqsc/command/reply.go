@@ -70,10 +70,10 @@ func Yes(c *attr.Command, key string) bool {
 	return ok && (v == "YES" || v == "")
 }
 
-// RefuseClientID is for STOP CHANNEL on channels other than AMQP channels, where CLIENTID would otherwise stop every instance.
+// RefuseClientID is for STOP CHANNEL on channels other than AMQP and MQTT channels, where CLIENTID would otherwise stop every instance.
 func RefuseClientID(c *attr.Command) *attr.Reply {
 	if objdef.Blank(ParamOf(c, "CLIENTID")) {
 		return nil
 	}
-	return Conflict(mqi.MQRCCF_PARM_CONFLICT, c.Name, "CLIENTID applies only to an AMQP channel; use CONNAME to select instances")
+	return Conflict(mqi.MQRCCF_PARM_CONFLICT, c.Name, "CLIENTID applies only to an AMQP channel or an MQTT channel; use CONNAME to select instances")
 }

@@ -72,3 +72,6 @@ func KindFits(c, k attr.Kind) bool {
 
 // QmgrName is the key of the queue manager's own object: its name space holds one.
 const QmgrName = "QMGR"
+
+// HasOwnPort reports whether channels with this CHLTYPE listen for their clients themselves.
+func HasOwnPort(chlType string) bool { return chlType == "AMQP" || chlType == "MQTT" }

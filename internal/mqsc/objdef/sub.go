@@ -11,6 +11,7 @@ type SubExtra struct {
 	Topic   string // full topic string, as it was when the subscription was made
 	Group   bool   // MQSO_GROUP_SUB
 	Shared  bool   // several may have it open
+	Inbox   bool   // it belongs to an MQTT session
 	Expires int64  // Unix milliseconds, 0 never
 }
 
@@ -19,7 +20,7 @@ func (d *Def) SubExtra() (e SubExtra) {
 	if len(p) != 4 || p[0] != "1" {
 		return e
 	}
-	e.Group, e.Shared = p[1] == "g", p[1] == "s"
+	e.Group, e.Shared, e.Inbox = p[1] == "g", p[1] == "s", p[1] == "m"
 	e.Expires, _ = strconv.ParseInt(p[2], 10, 64) // written by us
 	e.Topic = p[3]
 	return e
@@ -33,6 +34,8 @@ func (d *Def) SetSubExtra(e SubExtra) {
 		g = "g"
 	case e.Shared:
 		g = "s"
+	case e.Inbox:
+		g = "m"
 	}
 	d.Extra = fmt.Sprintf("1 %s %d %s", g, e.Expires, e.Topic)
 }

@@ -13,11 +13,15 @@ import (
 
 var errServiceRuns = errors.New("it is already active")
 
+// MQTTService is the service that runs MQTT channels in IBM MQ. Here it only shows as running, whatever its commands are.
+const MQTTService = "SYSTEM.MQXR.SERVICE"
+
 const noPrograms = "this queue manager cannot start programs"
 
 // StartService runs START SERVICE.
 func (s *Supervisor) StartService(c *attr.Command, o Object) *attr.Reply {
 	switch {
+	case o.Name == MQTTService:
 	case objdef.Blank(o.Get("STARTCMD")):
 		return command.Failed(mqi.MQRCCF_SERVICE_NAME_ERROR, command.MsgServiceFailed, o.Name, "STARTCMD is blank")
 	case s.Services == nil:
@@ -36,7 +40,10 @@ func (s *Supervisor) StartService(c *attr.Command, o Object) *attr.Reply {
 func (s *Supervisor) StopService(c *attr.Command, o Object) *attr.Reply {
 	o.used.Store(true)
 	switch {
-	case o.Get("SERVTYPE") == "SERVER" && !o.rename(running, stopping):
+	case o.Name == MQTTService && o.rename(running, stopping):
+		o.reset()
+		return nil
+	case o.Name == MQTTService, o.Get("SERVTYPE") == "SERVER" && !o.rename(running, stopping):
 		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle)
 	case s.Services == nil:
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, noPrograms)
@@ -50,7 +57,7 @@ func (s *Supervisor) StopService(c *attr.Command, o Object) *attr.Reply {
 
 // AutostartService starts a service if its CONTROL says so. A failure is logged.
 func (s *Supervisor) AutostartService(o Object) {
-	if s.Services == nil || !o.startsWithQMgr() || objdef.Blank(o.Get("STARTCMD")) {
+	if s.Services == nil || !o.startsWithQMgr() || objdef.Blank(o.Get("STARTCMD")) && o.Name != MQTTService {
 		return
 	}
 	if err := s.runService(o); err != nil {
@@ -60,7 +67,7 @@ func (s *Supervisor) AutostartService(o Object) {
 
 // ShutDownService stops a service with CONTROL(QMGR): a running server, or a command that was started and has a STOPCMD.
 func (s *Supervisor) ShutDownService(o Object) {
-	if s.Services == nil || !o.used.Load() || o.Get("CONTROL") != "QMGR" {
+	if s.Services == nil || !o.used.Load() || o.Get("CONTROL") != "QMGR" || o.Name == MQTTService {
 		return
 	}
 	if _, active := o.Status(); active || o.Get("SERVTYPE") == "COMMAND" && !objdef.Blank(o.Get("STOPCMD")) {
@@ -73,6 +80,12 @@ func (s *Supervisor) ShutDownService(o Object) {
 // runService starts the program. A server is watched; a command is forgotten once it runs.
 func (s *Supervisor) runService(o Object) error {
 	o.used.Store(true)
+	if o.Name == MQTTService {
+		if !o.move(stopped, Status{State: running, Started: s.Clock.Now()}) {
+			return errServiceRuns
+		}
+		return nil
+	}
 	spec := s.spec(o, 0)
 	if !spec.Server {
 		_, err := s.Services.Start(spec)

@@ -2,9 +2,7 @@ package amqp
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -18,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/store/spool"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
@@ -36,10 +35,10 @@ const (
 // errClosedByPeer ends a connection normally.
 var errClosedByPeer = errors.New("closed by the client")
 
-// conn is one client connection. Fields without a remark belong to the goroutine that runs serve.
+// conn is one client connection. Fields without a remark belong to the goroutine that runs Serve.
 type conn struct {
 	e       *Engine
-	ch      *channel
+	ch      *portchannel.Channel
 	def     *objdef.Def // as it was when the client connected
 	nc      net.Conn
 	host    string
@@ -47,7 +46,6 @@ type conn struct {
 	idle    time.Duration // 0 for no timeout
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	done    chan struct{}
 
 	// These are constant once loggedIn is set.
 	clientID    string
@@ -88,8 +86,8 @@ func idleTimeout(d *objdef.Def) time.Duration {
 	return time.Duration(d.Int("AMQPKA")) * time.Millisecond
 }
 
-func newConn(e *Engine, ch *channel, d *objdef.Def, nc net.Conn) *conn {
-	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), idle: idleTimeout(d), done: make(chan struct{}),
+func newConn(e *Engine, ch *portchannel.Channel, d *objdef.Def, nc net.Conn) *conn {
+	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), idle: idleTimeout(d),
 		sessions: map[uint16]*session{}, transactions: map[string]*transaction{}, out: output{waiters: map[signal]struct{}{}},
 		frameSize: codec.MinFrameSize, maxMessage: int(d.Int("MAXMSGL"))}
 	if c.maxMessage == 0 {
@@ -124,7 +122,7 @@ func (c *conn) deadline(after time.Duration) time.Time {
 	return c.e.clock.Now().Add(after)
 }
 
-// abort makes serve end the connection. Any goroutine may call it.
+// abort makes Serve end the connection. Any goroutine may call it.
 func (c *conn) abort(cause error) {
 	c.cancel(cause)
 	_ = c.nc.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
@@ -140,8 +138,20 @@ func (c *conn) recoverPanic() {
 	}
 }
 
-// serve runs the connection from its first byte until it is closed.
-func (c *conn) serve() {
+// Disconnect implements portchannel.Client.
+func (c *conn) Disconnect(why portchannel.Cause) { c.force(string(why)) }
+
+// Status implements portchannel.Client.
+func (c *conn) Status() portchannel.Status {
+	s := portchannel.Status{Host: c.host, Started: c.started, Received: c.received.Load(), Sent: c.sent.Load(), LoggedIn: c.loggedIn.Load()}
+	if s.LoggedIn {
+		s.ClientID, s.User = c.clientID, c.user.User
+	}
+	return s
+}
+
+// Serve runs the connection from its first byte until it is closed.
+func (c *conn) Serve() {
 	defer c.nc.Close()
 	defer c.recoverPanic()
 	defer c.end()
@@ -219,17 +229,9 @@ func (c *conn) end() {
 	}
 }
 
-// discardInput ends the output and reads until the peer closes. Closing a socket with unread data would reset it, and
-// the peer could lose the error.
+// discardInput ends the output and reads until the peer closes.
 func (c *conn) discardInput() {
-	switch nc := c.nc.(type) { // an error means that the peer has gone, which the next read reports
-	case *tls.Conn:
-		_ = nc.CloseWrite()
-	case interface{ Socket() *net.TCPConn }:
-		if socket := nc.Socket(); socket != nil {
-			_ = socket.CloseWrite()
-		}
-	}
+	portchannel.CloseWrite(c.nc)
 	c.in.Source = c.nc
 	for c.opened {
 		f, err := c.in.Next()
@@ -264,24 +266,13 @@ func (c *conn) logEnd(cause error) *codec.Error {
 
 // warn logs an entry about the client. Repeated entries are counted instead.
 func (c *conn) warn(id, format string, a ...any) {
-	log, name := c.e.qm.Log(), c.ch.name
-	summary := func(left int) {
-		log.Warn().Str(obs.FieldAMQ, id).Str("channel", name).Msgf("AMQP channel %s: %d more entries of this kind were left out", name, left)
-	}
-	if !c.e.repeats.Allow(id+name, summary) {
-		return
-	}
-	entry := log.Warn().Str(obs.FieldAMQ, id).Str("channel", name).Stringer("address", c.nc.RemoteAddr())
-	if c.loggedIn.Load() {
-		entry = entry.Str("clientid", c.clientID).Str("user", c.user.User)
-	}
-	entry.Msgf("AMQP client at %s on channel %s %s", c.host, name, fmt.Sprintf(format, a...))
+	c.e.Channels.Warn(c.ch, c.nc.RemoteAddr(), c.Status(), id, format, a...)
 }
 
 // connect makes a connection to the queue manager for the client. STOP CONN on it ends the AMQP connection.
 func (c *conn) connect(reserve func(int) error) (*qmgr.Conn, error) {
-	return c.e.qm.Connect(c.ctx, c.user, qmgr.ConnectOptions{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Channel: c.ch.name,
-		ConnName: c.host, KeepsTurn: true, Reserve: reserve, Broken: func() { c.force("an administrator has ended the connection") }})
+	return c.e.qm.Connect(c.ctx, c.user, qmgr.ConnectOptions{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Channel: c.ch.Name,
+		ConnName: c.host, KeepsTurn: true, Reserve: reserve, Broken: func() { c.Disconnect(portchannel.Administrator) }})
 }
 
 // disconnect ends a connection to the queue manager without committing anything.

@@ -232,7 +232,7 @@ func (w *transferWriter) queueFrame(p []byte) int {
 		l.deliveryCount++
 		l.credit--
 		c.sent.Add(1)
-		c.ch.sent.Add(1)
+		c.ch.Sent.Add(1)
 		if !l.presettled {
 			s.unsettled[w.id] = delivery{consumer: l, unit: w.unit}
 			l.unsettled++

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
@@ -162,20 +162,11 @@ func (c *conn) sendOpen(refused bool) {
 	c.opened = true
 }
 
-// identify decides as which user the client runs. A login name counts only if its password is checked.
+// identify decides as which user the client runs.
 func (c *conn) identify(credentials access.Credentials) (err error) {
-	a := &access.ClientAttempt{Channel: c.ch.name, Addr: c.nc.RemoteAddr().String(), ApplName: c.clientID, ApplType: mqi.MQAT_AMQP,
-		Credentials: credentials}
-	rules := c.e.qm.Access().ConnAuth()
-	if c.def.Yes("USECLTID") {
-		a.User = c.clientID
-	} else if rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone {
-		a.User = credentials.User
-	}
-	if c.user, err = c.e.gate.Identify(c.ctx, c.nc, a); err == nil && c.e.qm.Access().ConnAuth() != rules {
-		return c.postpone(&Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")})
-	}
-	if reason(err) == mqi.MQRC_Q_MGR_NOT_AVAILABLE {
+	var passing bool
+	a := access.ClientAttempt{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Credentials: credentials}
+	if c.user, passing, err = c.e.Channels.Identify(c.ctx, c.nc, c.def, a); passing {
 		return c.postpone(err)
 	}
 	if err != nil {
@@ -198,10 +189,10 @@ func (c *conn) enter() error {
 		if c.sole {
 			report.Condition, report.Field = codec.InvalidField, "container-id"
 		}
-		return c.refuse(&Refusal{"AMQ5540E", err}, report)
+		return c.refuse(&portchannel.Refusal{ID: "AMQ5540E", Err: err}, report)
 	}
 	c.releases = append(c.releases, release)
-	if release, err = c.e.gate.Enter(c.ch.name, c.nc); err != nil {
+	if release, err = c.e.Channels.Enter(c.ch, c.nc); err != nil {
 		return c.refuse(err, codec.Errorf(codec.ResourceLimitExceeded, "%v", err))
 	}
 	c.releases = append(c.releases, release)
@@ -215,7 +206,7 @@ func (c *conn) enter() error {
 
 // refuse logs the cause, unless the queue manager has, and returns an error that carries the report for the client.
 func (c *conn) refuse(cause error, report *codec.Error) error {
-	if r, ok := errors.AsType[*Refusal](cause); ok {
+	if r, ok := errors.AsType[*portchannel.Refusal](cause); ok {
 		c.warn(r.ID, "was refused: %v", r.Err)
 	}
 	return fmt.Errorf("%w: %w", errRefused, report)

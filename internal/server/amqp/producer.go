@@ -170,7 +170,7 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 		p.endDelivery()
 		return nil
 	case size > c.maxMessage && !p.coordinator, size > maxControlSize && p.coordinator:
-		c.ch.rejected.Add(1)
+		c.ch.Rejected.Add(1)
 		c.warn("AMQ9510E", "sent a message to %.200q that exceeds the channel's MAXMSGL of %d", p.address, c.maxMessage)
 		p.fail(reasonError(mqi.MQRC_MSG_TOO_BIG_FOR_CHANNEL))
 		return nil
@@ -184,7 +184,7 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 		return p.receiveSpooled()
 	}
 	if !c.held.arriving.Resize(&p.charged, int64(p.partial.Uncounted())) {
-		c.ch.rejected.Add(1)
+		c.ch.Rejected.Add(1)
 		c.warn("AMQ9510E", "lost its link to %.200q: %v", p.address, errNoMemory)
 		p.fail(errNoMemory)
 		return nil
@@ -265,7 +265,7 @@ func (a arrival) reject(cause error) {
 		c.force("the connection to the queue manager is broken")
 		return
 	}
-	c.ch.rejected.Add(1)
+	c.ch.Rejected.Add(1)
 	if p.relay {
 		c.warn("AMQ9510E", "could not put a message to the address in its property 'to': %v", err)
 	} else {
@@ -300,7 +300,7 @@ func (c *conn) commitPuts() {
 
 func (c *conn) accept(arrivals ...arrival) {
 	c.received.Add(int64(len(arrivals)))
-	c.ch.received.Add(int64(len(arrivals)))
+	c.ch.Received.Add(int64(len(arrivals)))
 	ids := make([]uint32, 0, len(arrivals))
 	for i, a := range arrivals {
 		if !a.settled {

@@ -115,7 +115,7 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 	var sub subscription
 	switch {
 	case sd.Shared:
-		owner := subscriptionOwner{channel: c.ch.name}
+		owner := subscriptionOwner{channel: c.ch.Name}
 		if !global {
 			owner.clientID = c.clientID
 		}
@@ -129,7 +129,7 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 		}
 		sub = subscription{name: subscriptionName(c.clientID, link), timeout: source.Timeout}
 		sd.Options |= mqi.MQSO_DURABLE | mqi.MQSO_ALTER | mqi.MQSO_FIXED_USERID
-		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.name, sub.timeout, c.clientID}.String()
+		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.Name, sub.timeout, c.clientID}.String()
 		c.e.stealSubscription(sub.name, c.user.User)
 	}
 	// Earlier releases stored the selector as it was sent, and without no-local. Replacing the subscription would lose messages.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
@@ -52,8 +53,7 @@ func (e *Engine) isDynamicName(name string) bool {
 		return false
 	}
 	pattern := name[:cut] + "*"
-	return pattern == "AMQ.*" || slices.ContainsFunc(e.allChannels(), func(ch *channel) bool {
-		d := e.definition(ch.name)
-		return d != nil && strings.TrimSpace(d.Get("TMPQPRFX")) == pattern
+	return pattern == "AMQ.*" || slices.ContainsFunc(e.Channels.Definitions(), func(d *objdef.Def) bool {
+		return strings.TrimSpace(d.Get("TMPQPRFX")) == pattern
 	})
 }

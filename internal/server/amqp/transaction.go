@@ -164,7 +164,7 @@ func (c *conn) commit(id string) error {
 	}
 	c.forgetTransaction(id)
 	c.received.Add(int64(t.puts))
-	c.ch.received.Add(int64(t.puts))
+	c.ch.Received.Add(int64(t.puts))
 	c.confirmRetired(t)
 	return nil
 }

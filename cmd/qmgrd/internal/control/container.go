@@ -102,7 +102,7 @@ func hasPort(ctx context.Context, cl *api.Client) error {
 	if err != nil {
 		return nil
 	}
-	if len(st.Listeners)+st.AMQPPorts == 0 {
+	if len(st.Listeners)+st.AMQPPorts+st.MQTTPorts == 0 {
 		return errors.New("no port is open for clients; use START LISTENER, or start with --listen")
 	}
 	return nil

@@ -6,6 +6,8 @@ var (
 		"compare it with the names, types and case of the properties")
 	WildcardBlocked = decision(Exclusion, "wildcard_blocked", "a topic object with WILDCARD(BLOCK) hides the topic from the subscription's wildcard",
 		"subscribe at or below that topic, or set WILDCARD(PASSTHRU)")
+	DollarTopic = decision(Exclusion, "dollar_topic", "an MQTT filter that begins with a wildcard does not match a topic that begins with $",
+		"name the topic's first level in the filter")
 	RequestOnly         = decision(Exclusion, "request_only", "the subscription has REQONLY(YES)", "call MQSUBRQ, or set REQONLY(NO)")
 	SubscriptionExpired = decision(Exclusion, "subscription_expired", "the subscription's EXPIRY has passed", "subscribe again")
 	OwnPublication      = decision(Exclusion, "own_publication", "the publisher excludes the subscriptions of its own connection",

@@ -24,7 +24,7 @@ type Serving struct {
 	DiskFull    bool `json:"diskFull,omitempty"`
 }
 
-// Listener is a LISTENER object, or a CHANNEL of type AMQP.
+// Listener is a LISTENER object, or a CHANNEL of type AMQP or MQTT.
 type Listener struct {
 	Object string `json:"object"`
 	Name   string `json:"name"`

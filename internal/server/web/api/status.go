@@ -13,6 +13,7 @@ type Status struct {
 	Awaited   []string   `json:"awaited,omitempty"`  // the warnings that say what holds up a quiesce
 
 	AMQPPorts int `json:"amqpPorts,omitempty"` // the AMQP channels that are listening
+	MQTTPorts int `json:"mqttPorts,omitempty"` // likewise
 
 	Instances []Instance `json:"instances,omitempty"` // only if a standby is permitted
 	NativeHA  *NativeHA  `json:"nativeHA,omitempty"`  // only if the queue manager is replicated

@@ -38,7 +38,7 @@ async function runningListeners(denied) {
 
 /** @param {Row[]} defined @param {Row[]} instances */
 function clientTable(defined, instances) {
-  const rows = defined.filter(c => ['SVRCONN', 'AMQP'].includes(c.chltype)).map(c => {
+  const rows = defined.filter(c => ['SVRCONN', 'AMQP', 'MQTT'].includes(c.chltype)).map(c => {
     const own = instances.filter(i => i.channel === c.channel), running = own.filter(i => i.status === 'RUNNING');
     const clients = running.reduce((sum, i) => sum + Number(i.connections ?? (Number(i.curshcnv) || 1)), 0);
     return { name: c.channel, type: c.chltype, status: (running[0] ?? own[0])?.status ?? 'INACTIVE', clients };
@@ -48,8 +48,8 @@ function clientTable(defined, instances) {
     ['Type', c => c.type],
     ['Status', c => statusBadge(c.status)],
     ['Connections', c => number(c.clients), 'number'],
-    // An inactive server-connection channel accepts clients, and an inactive AMQP channel does not listen.
-    ['Actions', c => (c.status === 'STOPPED' || c.type === 'AMQP' && c.status !== 'RUNNING' ? startChannel(c.name) : stopChannel(c.name))],
+    // An inactive server-connection channel accepts clients, and an inactive AMQP or MQTT channel does not listen.
+    ['Actions', c => (c.status === 'STOPPED' || c.type !== 'SVRCONN' && c.status !== 'RUNNING' ? startChannel(c.name) : stopChannel(c.name))],
   ], 'No client channels.');
 }
 
@@ -65,12 +65,14 @@ const replicaTable = instances => instances.length > 0 && table('Instances', ins
 /** @param {Set<string>} denied @param {Row[]} channels The defined channels. */
 export async function loadEndpoints(denied, channels) {
   const permitted = displayIfPermitted(denied);
-  const [listeners, running, clients, amqp, instances] = await Promise.all([
+  const [listeners, running, clients, amqp, mqtt, instances] = await Promise.all([
     permitted('listener', '*', {}, ['ipaddr', 'port']),
     runningListeners(denied),
     permitted('chstatus', '*', { where: 'CHLTYPE EQ SVRCONN' }, ['curshcnv']),
     permitted('chstatus', '*', { chltype: 'amqp' }),
+    permitted('chstatus', '*', { chltype: 'mqtt' }),
     permitted('qmstatus', undefined, { type: 'nativeha' }),
   ]);
-  return [replicaTable(instances.filter(i => i.instance)), listenerTable(listeners, running), clientTable(channels, [...clients, ...amqp])];
+  return [replicaTable(instances.filter(i => i.instance)), listenerTable(listeners, running),
+    clientTable(channels, [...clients, ...amqp, ...mqtt])];
 }

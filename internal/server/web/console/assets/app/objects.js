@@ -33,7 +33,7 @@ export const KINDS = {
   sub: { label: 'Subscriptions', key: 'sub', columns: ['topicstr', 'dest', 'durable', 'subtype', 'subid'] },
   channel: {
     label: 'Channels', key: 'channel', columns: ['chltype', 'conname', 'descr'], typeKey: 'chltype',
-    types: ['SVRCONN', 'SDR', 'RCVR', 'SVR', 'RQSTR', 'CLUSSDR', 'CLUSRCVR', 'CLNTCONN', 'AMQP'],
+    types: ['SVRCONN', 'SDR', 'RCVR', 'SVR', 'RQSTR', 'CLUSSDR', 'CLUSRCVR', 'CLNTCONN', 'AMQP', 'MQTT'],
     controls: (name, type) => (type === 'CLNTCONN' ? [] : [startChannel(name), stopChannel(name)]),
   },
   listener: { label: 'Listeners', key: 'listener', columns: ['port', 'control', 'descr'], controls: startAndStop('LISTENER') },

@@ -10,12 +10,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 )
 
-// amqpGate implements amqp.Gate with the checks and limits of client channels.
-type amqpGate struct{ c *Server }
+// portGate implements portchannel.Gate with the checks and limits of client channels.
+type portGate struct{ c *Server }
 
 // channelPort is a listener that belongs to one channel.
 type channelPort struct {
@@ -33,7 +33,7 @@ func (d *doorway) tlsConfig(peer *begun) *tls.Config {
 	return d.c.keys.ChannelServer(port.channel, tlsPolicy(&sc))
 }
 
-func (g amqpGate) Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn)) {
+func (g portGate) Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn)) {
 	d := newDoorway(ctx, g.c, channel, channelPort{l, channel})
 	defer d.wg.Wait()
 	for {
@@ -45,7 +45,7 @@ func (g amqpGate) Accept(ctx context.Context, channel string, l net.Listener, ac
 	}
 }
 
-func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error) {
+func (g portGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error) {
 	c := g.c
 	var secure *tls.ConnectionState
 	if t, ok := nc.(*tls.Conn); ok {
@@ -64,13 +64,13 @@ func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAtt
 		err = errors.New("a password needs TLS here; see PlainPasswords and PasswordProtection in qm.ini")
 	}
 	if err != nil {
-		return auth.Identity{}, &amqp.Refusal{ID: "AMQ5540E", Err: err}
+		return auth.Identity{}, &portchannel.Refusal{ID: "AMQ5540E", Err: err}
 	}
 	c.early.Asks(ports.PairOf(nc.LocalAddr(), nc.RemoteAddr()), c.clk.Now())
 	return c.qm.Access().AdmitClient(ctx, a)
 }
 
-func (g amqpGate) Enter(channel string, nc net.Conn) (leave func(), err error) {
+func (g portGate) Enter(channel string, nc net.Conn) (leave func(), err error) {
 	sc, _ := g.c.qm.ServerConn(channel)
 	host := ports.HostOf(nc.RemoteAddr().String())
 	if err := g.c.count(&sc, host); err != nil {
@@ -86,5 +86,5 @@ func logEntryOf(err error) error {
 	if !ok {
 		return err
 	}
-	return &amqp.Refusal{ID: cmp.Or(r.LogID(), "AMQ9631E"), Err: r.Err}
+	return &portchannel.Refusal{ID: cmp.Or(r.LogID(), "AMQ9631E"), Err: r.Err}
 }

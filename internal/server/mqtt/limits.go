@@ -1,0 +1,71 @@
+package mqtt
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
+)
+
+// These limits are in docs/reference/mqtt.md.
+const (
+	loginTimeout   = 60 * time.Second
+	maxConnectSize = 32 << 10
+	maxClientID    = 256
+	// headerRoom is what a PUBLISH may have beside a payload of MAXMSGL.
+	headerRoom    = 128 << 10
+	maxProperties = 64 << 10 // of one message
+	maxFilters    = 5000     // of one session
+	maxShares     = 100      // among them
+	maxAliases    = 32
+	// receiveMaximum limits the QoS 2 messages that an MQTT 5 client has not released.
+	receiveMaximum = 1024
+	maxInFlight    = 32
+
+	// closeTimeout is how long a peer has to read the last packet and to close its end.
+	closeTimeout = 2 * time.Second
+	// minWriteTimeout is how long a client with a keep-alive may at least take to read some output.
+	minWriteTimeout = 60 * time.Second
+)
+
+// What is charged to memory.state, apart from the texts.
+const (
+	connectionCost   = 24 << 10
+	sessionCost      = 4 << 10
+	subscriptionCost = 3 << 10
+	// textCost is per byte of a filter. Each byte can be a level of the tree.
+	textCost = 64
+)
+
+var errNoMemory = packet.Errorf(packet.QuotaExceeded,
+	"MQTT connections, sessions and subscriptions have used up their half of the queue manager's memory")
+
+// memory holds the shares of the memory budget.
+type memory struct {
+	state    atomic.Int64 // connections, sessions, wills and subscriptions
+	maxState int64
+
+	arriving membudget.Quota // packets beyond the reader's buffer
+
+	writing    atomic.Int64 // output that waits for sockets
+	maxWriting int64
+}
+
+func (m *memory) init() {
+	m.maxState, m.arriving.Size, m.maxWriting = membudget.Limit()/2, membudget.Limit()/8, membudget.Limit()/32
+}
+
+// take charges n bytes to state if they are available.
+func (m *memory) take(n int64) bool {
+	if m.state.Add(n) > m.maxState && n > 0 {
+		m.state.Add(-n)
+		return false
+	}
+	return true
+}
+
+// congested reports whether clients that read slowly hold so much that each gets only one message at a time.
+func (m *memory) congested() bool { return m.writing.Load() > m.maxWriting }
+
+func filterCost(filter string) int64 { return subscriptionCost + textCost*int64(len(filter)) }

@@ -1,0 +1,204 @@
+package mqtt
+
+import (
+	"errors"
+	"os"
+
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/store/spool"
+)
+
+const (
+	// Deliveries wait while deliveryBacklog bytes are unwritten, and the connection stops reading at maxBacklog.
+	deliveryBacklog = 64 << 10
+	maxBacklog      = 256 << 10
+	// A longer payload waits for a slow client in a spool, which counts against the memory budget.
+	spoolAbove = 64 << 10
+)
+
+// output holds the packets that have yet to be written: first before, then payload, then pending.
+type output struct {
+	mu      invariants.Mutex
+	before  []byte
+	payload *spool.Spool // stays set while it is being written
+	pending []byte
+	writer  chan struct{} // not nil while a goroutine is writing; closed when it ends
+	closed  bool          // further packets are dropped
+	listed  bool          // a publisher will call flush
+
+	reader    chan struct{} // closed when output has been taken, if the reader waits for that
+	deliverer *deliverer    // woken then
+}
+
+// send queues packets, and makes sure that they are being written.
+func (c *conn) send(packets []byte) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.add(packets)
+	c.startWriter()
+}
+
+func (o *output) add(packets []byte) {
+	if !o.closed {
+		o.pending = append(o.pending, packets...)
+	}
+}
+
+// sendLater queues packets for a publisher that has more input. It reports whether that publisher must call flush.
+func (c *conn) sendLater(packets []byte) (mustFlush bool) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	if c.out.add(packets); len(c.out.pending) >= deliveryBacklog/2 {
+		c.startWriter()
+	}
+	mustFlush, c.out.listed = !c.out.listed, true
+	return mustFlush
+}
+
+func (c *conn) flush() {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.listed = false
+	c.startWriter()
+}
+
+// sendSpooled queues packets, the last of which ends with a spool. There is one spool at a time, because hasSpace is false meanwhile.
+func (c *conn) sendSpooled(packets []byte, payload *spool.Spool) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	if c.out.closed {
+		payload.Free()
+		return
+	}
+	c.out.before, c.out.payload, c.out.pending = append(c.out.pending, packets...), payload, nil
+	c.startWriter()
+}
+
+// startWriter requires c.out.mu.
+func (c *conn) startWriter() {
+	if o := &c.out; o.writer == nil && (len(o.pending) > 0 || o.payload != nil) {
+		o.writer = make(chan struct{})
+		go c.write()
+	}
+}
+
+// hasSpace reports whether a message may follow the output and staged more bytes. If not, d is woken when that may have changed,
+// unless it is nil.
+func (c *conn) hasSpace(staged int, d *deliverer) bool {
+	o := &c.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	backlog := len(o.pending) + staged
+	if !o.closed && o.payload == nil && backlog < deliveryBacklog && (backlog == 0 && o.writer == nil || !c.e.memory.congested()) {
+		return true
+	}
+	if d != nil {
+		o.deliverer = d
+		c.startWriter()
+	}
+	return false
+}
+
+func (c *conn) write() {
+	var data []byte
+	var payload *spool.Spool
+	for {
+		if data, payload = c.takePending(data[:0], payload != nil); data == nil {
+			return
+		}
+		_, err := c.Write(data)
+		if payload != nil && err == nil {
+			if err = payload.Drain(c); err != nil {
+				c.abort(err)
+			}
+		}
+		if payload.Free(); err != nil {
+			c.dropOutput()
+		}
+		// After other errors the reader finds that the peer has gone, once it has read the peer's last packets.
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			c.abort(err)
+		}
+	}
+}
+
+// Write writes to the socket. Only the writer calls it.
+func (c *conn) Write(p []byte) (int, error) {
+	invariants.Blocking("writing to an MQTT client")
+	c.e.memory.writing.Add(int64(len(p)))
+	defer c.e.memory.writing.Add(-int64(len(p)))
+	if err := c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout))); err != nil {
+		return 0, err
+	}
+	return c.nc.Write(p)
+}
+
+func (c *conn) dropOutput() {
+	o := &c.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.payload.Free()
+	o.closed, o.before, o.payload, o.pending = true, nil, nil, nil
+}
+
+// takePending swaps the next output for an empty buffer. If there is none, it returns nil and the writer must end.
+func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *spool.Spool) {
+	o := &c.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if drained {
+		o.payload = nil
+	}
+	if o.reader != nil {
+		close(o.reader)
+	}
+	if o.deliverer != nil {
+		o.deliverer.wake()
+	}
+	switch o.reader, o.deliverer = nil, nil; {
+	case o.payload != nil:
+		data, payload, o.before = o.before, o.payload, nil
+	case len(o.pending) > 0:
+		data, o.pending = o.pending, empty
+	default:
+		close(o.writer)
+		o.writer, o.pending = nil, nil
+	}
+	return data, payload
+}
+
+// awaitOutputSpace keeps a peer that sends without reading from filling the memory with replies.
+func (c *conn) awaitOutputSpace() {
+	for taken := c.out.fullUntil(); taken != nil && c.ctx.Err() == nil; taken = c.out.fullUntil() {
+		select {
+		case <-taken:
+		case <-c.ctx.Done():
+		}
+	}
+}
+
+func (o *output) fullUntil() <-chan struct{} {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.pending) < maxBacklog {
+		return nil
+	}
+	o.reader = make(chan struct{})
+	return o.reader
+}
+
+// closeOutput queues the last packet, and waits until everything is written or the socket is closed.
+func (c *conn) closeOutput(last []byte) {
+	if writer := c.sendLast(last); writer != nil {
+		<-writer
+	}
+}
+
+func (c *conn) sendLast(last []byte) (writer <-chan struct{}) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.add(last)
+	c.startWriter()
+	c.out.closed = true
+	return c.out.writer
+}

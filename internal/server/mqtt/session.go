@@ -1,0 +1,289 @@
+package mqtt
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
+)
+
+// retryInterval is the time until the removal of a session is tried again.
+const retryInterval = time.Minute
+
+// session is the state of one client id. While a connection is attached, that may use it without the turn.
+type session struct {
+	e  *Engine
+	id string
+
+	turn    invariants.Turn
+	conn    *conn // the attached one, or nil
+	exists  bool  // false until its first connection is attached
+	removed bool  // it is no longer in Engine.sessions
+	timer   clock.Timer
+
+	record
+	stored   []byte // record, as the store has it; nil if it has none
+	accepted bool   // the attached connection has been sent CONNACK
+	charged  int64  // to memory.state
+
+	filters  map[string]qmgr.Handle // those that are not shared; the handle is 0 while the client is away
+	received map[uint16]bool        // the ids of its QoS 2 messages that await PUBREL
+	flights  []*flight              // the messages to the client that await a reply, oldest first
+	lastID   uint16
+}
+
+// lockSession returns the session of a client id, with its turn held. The session may not exist yet.
+func (e *Engine) lockSession(id string) (s *session) {
+	for {
+		e.locked(func() {
+			if s = e.sessions[id]; s == nil {
+				s = e.newSession(id)
+			}
+		})
+		if s.turn.Lock(); !s.removed {
+			return s
+		}
+		s.turn.Unlock()
+	}
+}
+
+// newSession requires e.mu, unless the engine is starting. Packet ids begin anywhere, so that a late reply to a message from before
+// a restart is unlikely to fit a new one.
+func (e *Engine) newSession(id string) *session {
+	s := &session{e: e, id: id, lastID: uint16(e.clock.Now().UnixMilli())}
+	e.sessions[id] = s
+	return s
+}
+
+// attach joins the connection to its session, and ends any other connection to it.
+func (c *conn) attach(hello *packet.Connect) (present bool, err error) {
+	for {
+		var earlier *conn
+		if present, earlier, err = c.tryAttach(hello); earlier == nil && err != errRemoved {
+			return present, err
+		}
+		if earlier != nil {
+			earlier.abort(quiet{packet.Errorf(packet.TakenOver, "another connection has the same client id")})
+			c.warn("AMQ9209E", "takes over client id %q from a connection at %s", c.clientID, earlier.host)
+			<-earlier.detached
+		}
+		if c.ctx.Err() != nil {
+			return false, context.Cause(c.ctx)
+		}
+	}
+}
+
+var errRemoved = errors.New("the old session has been removed")
+
+func (c *conn) tryAttach(hello *packet.Connect) (present bool, earlier *conn, err error) {
+	s := c.e.lockSession(c.clientID)
+	defer s.turn.Unlock()
+	now := c.e.clock.Now()
+	switch {
+	case !s.exists:
+	case s.User != c.user.User:
+		return false, nil, c.deny("its session belongs to another user, not to %s", c.user.User)
+	case s.conn != nil:
+		return false, s.conn, nil
+	case hello.CleanStart || s.expired(now) || s.lostInbox():
+		if err := s.remove(c.ctx); err != nil {
+			return false, nil, c.postpone(err)
+		}
+		return false, nil, errRemoved
+	case s.Will != nil && s.Will.Due <= now.UnixMilli():
+		s.publishWill()
+	}
+	present, earlierRecord := s.exists, s.record
+	s.Durable = s.Durable || hello.SessionExpiry > 0
+	s.User, s.Channel, s.Expiry, s.Ends, s.Will = c.user.User, c.ch.Name, hello.SessionExpiry, 0, newWill(hello, c.user)
+	if !s.charge(s.cost()) {
+		err = c.refuse(&portchannel.Refusal{ID: "AMQ9513E", Err: errNoMemory}, quiet{errNoMemory})
+	} else if err = s.save(); err != nil {
+		err = c.postpone(err)
+	}
+	if err != nil {
+		if s.record = earlierRecord; !present {
+			s.forget()
+		}
+		return false, nil, err
+	}
+	s.stopTimer()
+	s.exists, s.conn, s.accepted, c.session = true, c, false, s
+	c.releases = append(c.releases, c.detach)
+	return present, nil, nil
+}
+
+// cost is what the session should have charged to memory.state.
+func (s *session) cost() int64 {
+	n := int64(sessionCost + 8*len(s.id))
+	if s.Will != nil {
+		n += 3 * int64(len(s.Will.Topic)+len(s.Will.Payload)+len(s.Will.Properties)) // with its encoded copy
+	}
+	for filter := range s.filters {
+		n += filterCost(filter)
+	}
+	for filter := range s.Shares {
+		n += filterCost(filter)
+	}
+	return n
+}
+
+func (s *session) charge(total int64) bool {
+	ok := s.e.memory.take(total - s.charged)
+	if ok {
+		s.charged = total
+	}
+	return ok
+}
+
+func (s *session) expired(now time.Time) bool { return s.Ends != 0 && s.Ends <= now.UnixMilli() }
+
+func (s *session) lostInbox() bool {
+	return s.Inbox != "" && !s.e.qm.Defined(objdef.ClassQueue, s.Inbox)
+}
+
+// detach leaves the session, which ends now unless it has an expiry interval.
+func (c *conn) detach() {
+	s := c.session
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	s.conn = nil
+	if !s.accepted || context.Cause(c.ctx) == errDisconnected && c.farewell.Code == packet.Success {
+		s.Will = nil
+	}
+	if c.farewell.SetsExpiry {
+		s.Expiry = c.farewell.SessionExpiry
+	}
+	s.startAbsence()
+	s.runDue()
+}
+
+// startAbsence starts the intervals that run while the client is away.
+func (s *session) startAbsence() {
+	now := s.e.clock.Now().UnixMilli()
+	if s.Ends == 0 && s.Expiry != packet.Forever {
+		s.Ends = now + int64(s.Expiry)*1000
+	}
+	if s.Will != nil && s.Will.Due == 0 {
+		s.Will.Due = now + int64(s.Will.Delay)*1000
+	}
+}
+
+// runDue does what is due for a session whose client is away, and sets the timer for the rest. The caller holds the turn.
+func (s *session) runDue() {
+	now := s.e.clock.Now()
+	if s.expired(now) {
+		err := s.remove(context.Background())
+		if s.logFailure(err); err != nil {
+			s.setTimer(retryInterval)
+		}
+		return
+	}
+	if s.Will != nil && s.Will.Due <= now.UnixMilli() {
+		s.publishWill()
+	}
+	s.logFailure(s.save())
+	s.charge(s.cost())
+	s.schedule()
+}
+
+func (s *session) schedule() {
+	next := int64(math.MaxInt64)
+	if s.Ends != 0 {
+		next = s.Ends
+	}
+	if s.Will != nil {
+		next = min(next, s.Will.Due)
+	}
+	if next != math.MaxInt64 && s.conn == nil && !s.removed {
+		s.setTimer(time.UnixMilli(next).Sub(s.e.clock.Now()))
+	}
+}
+
+func (s *session) setTimer(after time.Duration) {
+	s.stopTimer()
+	s.timer = s.e.clock.AfterFunc(max(after, 0), func() {
+		s.e.background(func() {
+			s.turn.Lock()
+			defer s.turn.Unlock()
+			if s.conn == nil && !s.removed {
+				s.runDue()
+			}
+		})
+	})
+}
+
+func (s *session) stopTimer() {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.timer = nil
+	}
+}
+
+// evict ends the session if chosen says so, which it asks under the turn.
+func (s *session) evict(ctx context.Context, chosen func() bool) error {
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	if s.conn != nil || !s.exists || s.removed || !chosen() { // a client that has just connected again keeps its session
+		return nil
+	}
+	return s.remove(ctx)
+}
+
+// remove ends a session that has no connection. The caller holds the turn. The record goes first: the next start deletes a queue
+// and subscriptions that have none.
+func (s *session) remove(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	s.publishWill()
+	if err := s.erase(); err != nil {
+		return err
+	}
+	defer s.forget()
+	for filter := range s.Shares {
+		s.logFailure(s.e.leaveGroup(ctx, filter))
+	}
+	if s.Inbox != "" && s.Durable { // otherwise they have ended with the deliverer's connection
+		var names []string
+		for _, filter := range slices.Sorted(maps.Keys(s.filters)) {
+			names = append(names, subscriptionName(s.id, filter))
+		}
+		s.logFailure(s.e.qm.Subscriptions().DeleteInbox(ctx, s.Inbox, names))
+	}
+	return nil
+}
+
+func (s *session) forget() {
+	s.removed = true
+	s.stopTimer()
+	s.charge(0)
+	s.e.locked(func() {
+		delete(s.e.sessions, s.id)
+		delete(s.e.inboxes, s.Inbox)
+	})
+}
+
+func (s *session) logFailure(err error) {
+	if err != nil && !isFatal(err) && !s.e.ending.Load() {
+		s.e.qm.Log().Warn().Str(obs.FieldAMQ, "AMQ9510E").Str("clientid", s.id).Err(err).Msg("an MQTT session could not be stored or removed")
+	}
+}
+
+func (s *session) setReceived(id uint16, received bool) {
+	if !received {
+		delete(s.received, id)
+	} else if s.received == nil {
+		s.received = map[uint16]bool{id: true}
+	} else {
+		s.received[id] = true
+	}
+}

@@ -1,0 +1,109 @@
+package portchannel
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+)
+
+// StatusRows returns the rows for DISPLAY CHSTATUS: one for each channel or, with CLIENTID or CONNAME, for each client.
+func (s *Set) StatusRows(r *executor.Request) (rows []map[string]string) {
+	c := r.Command()
+	if c.Has("SAVED") || !objdef.Blank(command.ParamOf(c, "XMITQ")) {
+		return nil
+	}
+	id, host := command.ParamOf(c, "CLIENTID"), strings.TrimSpace(command.ParamOf(c, "CONNAME"))
+	for _, ch := range s.allChannels() {
+		d := s.definition(ch.Name)
+		if d == nil || !Matches(c.Name, ch.Name) || len(r.List(ch.Name, objdef.ClassChannel)) == 0 {
+			continue
+		}
+		clients := s.loggedIn(ch)
+		if id == "" && host == "" {
+			rows = append(rows, s.describe(s.channelRow(ch, d, len(clients)), d, nil))
+			continue
+		}
+		slices.SortFunc(clients, func(a, b clientStatus) int {
+			return cmp.Or(strings.Compare(a.ClientID, b.ClientID), a.Started.Compare(b.Started))
+		})
+		for _, c := range clients {
+			if c.matches(id, host) {
+				rows = append(rows, s.describe(s.clientRow(ch, c.Status), d, c.client))
+			}
+		}
+	}
+	return rows
+}
+
+type clientStatus struct {
+	Status
+	client Client
+}
+
+// loggedIn returns the connections that have logged in.
+func (s *Set) loggedIn(ch *Channel) (list []clientStatus) {
+	for c := range s.clientsOf(ch) {
+		if status := c.Status(); status.LoggedIn {
+			list = append(list, clientStatus{status, c})
+		}
+	}
+	return list
+}
+
+func (s *Set) describe(row map[string]string, d *objdef.Def, c Client) map[string]string {
+	if s.protocol.Describe != nil {
+		s.protocol.Describe(row, d, c)
+	}
+	return row
+}
+
+func decimal(n int64) string { return strconv.FormatInt(n, 10) }
+
+func (s *Set) channelRow(ch *Channel, d *objdef.Def, connections int) map[string]string {
+	row := map[string]string{"CHANNEL": ch.Name, "CHLTYPE": s.Type(), "CURRENT": "YES", "STATUS": "STOPPED", "PORT": d.Get("PORT"),
+		"CONNECTIONS": strconv.Itoa(connections), "USECLTID": d.Get("USECLTID"), "MSGRCVD": decimal(ch.Received.Load()),
+		"MSGSNT": decimal(ch.Sent.Load())}
+	if p := s.portOf(ch.Name); p != nil {
+		row["LOCLADDR"], row["PORT"], _ = net.SplitHostPort(p.addr)
+		row["STATUS"], row["CHSTADA"], row["CHSTATI"] = "RUNNING", objdef.DateOrBlank(p.started), objdef.TimeOrBlank(p.started)
+	}
+	return row
+}
+
+func (s *Set) clientRow(ch *Channel, c Status) map[string]string {
+	return map[string]string{"CHANNEL": ch.Name, "CHLTYPE": s.Type(), "CURRENT": "YES", "STATUS": "RUNNING", "CLIENTID": c.ClientID,
+		"CONNAME": c.Host, "MCAUSER": c.User, "CHSTADA": objdef.DateOrBlank(c.Started), "CHSTATI": objdef.TimeOrBlank(c.Started),
+		"MSGRCVD": decimal(c.Received), "MSGSNT": decimal(c.Sent)}
+}
+
+// matches applies a command's CLIENTID and CONNAME, either of which may be blank.
+func (c Status) matches(clientID, host string) bool {
+	return (clientID == "" || c.LoggedIn && Matches(clientID, c.ClientID)) && (Matches(host, c.Host) || executor.SameHost(host, c.Host))
+}
+
+// Samples emits the channels' metrics.
+func (s *Set) Samples(emit func(obs.Sample)) {
+	for _, ch := range s.allChannels() {
+		sample := func(name, help string, value int64) {
+			emit(obs.Sample{Name: strings.Replace(name, "TYPE", strings.ToLower(s.Type()), 1), Help: strings.Replace(help, "TYPE", s.Type(), 1),
+				Counter: strings.HasSuffix(name, "_total"), Labels: []string{"qmgr", "channel"}, Values: []string{s.qm.Name(), ch.Name},
+				Value: float64(value)})
+		}
+		var listening int64
+		if s.portOf(ch.Name) != nil {
+			listening = 1
+		}
+		sample("qmgrd_TYPE_listening", "1 if the TYPE channel is running.", listening)
+		sample("qmgrd_TYPE_connections", "TYPE clients that are connected.", int64(len(s.loggedIn(ch))))
+		sample("qmgrd_TYPE_messages_received_total", "Messages put by TYPE clients.", ch.Received.Load())
+		sample("qmgrd_TYPE_messages_sent_total", "Messages sent to TYPE clients, including redeliveries.", ch.Sent.Load())
+		sample("qmgrd_TYPE_messages_rejected_total", "Messages from TYPE clients that could not be put.", ch.Rejected.Load())
+	}
+}

@@ -1,0 +1,46 @@
+package mqttclients_test
+
+import (
+	"bytes"
+	"fmt"
+	"os/exec"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+)
+
+func run(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+}
+
+func TestMosquittoExchangesMessagesWithMQ(t *testing.T) {
+	testtier.Long(t)
+	eachVersion(t, func(t *testing.T, s *server) {
+		s.MQSC("DEFINE QLOCAL(ORDERS)\nDEFINE SUB(S) TOPICSTR('home/#') DEST(ORDERS)")
+		run(t, s.mosquitto("mosquitto_pub", "-q", "1", "-t", "home/door", "-m", "shut"))
+		equal(t, "body", string(s.Get("ORDERS").Body), "shut")
+
+		var out bytes.Buffer
+		sub := s.mosquitto("mosquitto_sub", "-i", "reader", "-t", "news/+", "-v", "-C", "1")
+		sub.Stdout = &out
+		must(t, sub.Start())
+		s.awaitSessions(1, 1)
+		m := persistent("with an MQRFH2")
+		must(t, m.Properties.Set("JMSType", "report"))
+		must(t, s.publishFromMQ("news/today", m))
+		must(t, sub.Wait())
+		equal(t, "output", out.String(), "news/today with an MQRFH2\n")
+	})
+}
+
+func TestPaho(t *testing.T) {
+	testtier.Long(t)
+	const python = "/usr/bin/python3" // Debian's packages are for this one
+	requireClient(t, python, "-c", "import paho.mqtt.client")
+	eachVersion(t, func(t *testing.T, s *server) {
+		run(t, exec.CommandContext(t.Context(), python, "-B", "testdata/paho_checks.py", portOf(s.addr), fmt.Sprint(s.version)))
+	})
+}

@@ -1,0 +1,2 @@
+requires REQUIRE_MQTT_CLIENTS command -v mosquitto_sub
+start QM1
