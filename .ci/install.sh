@@ -93,6 +93,10 @@ provide_amqp() {
   need_python pytest python3-pytest
   compgen -G '/usr/lib/*/sasl2/libplain.so*' >/dev/null || packages libsasl2-modules
 }
+provide_mqtt() {
+  need mosquitto_sub mosquitto-clients
+  /usr/bin/python3 -c 'import paho.mqtt' 2>/dev/null || packages python3-paho-mqtt
+}
 provide_ldap() {
   command -v slapd >/dev/null || echo 'slapd slapd/no_configuration boolean true' | $sudo debconf-set-selections # no service
   need slapd slapd

@@ -5,7 +5,7 @@ plain_steps=(lint test sample)
 full_steps=(lint test long clients previous modules root race race-network race-rest servers) # these include the sample
 
 # The long Go tests run the guides, and so most tools that a guide names.
-for_long_tests='shell java node cc bindings amqp ldap prometheus'
+for_long_tests='shell java node cc bindings amqp mqtt ldap prometheus'
 declare -A needs=(
   [lint]='linters node cc amqp'
   [test]='shell ldap prometheus'
@@ -16,7 +16,7 @@ declare -A needs=(
   [modules]='helm'
   [root]='shell java cc disks saslauthd'
   [race]='shell cc ldap prometheus'
-  [race-network]='shell java cc ldap prometheus'
+  [race-network]='shell java cc mqtt ldap prometheus'
   [race-rest]=$for_long_tests
   [servers]='shell java postgresql samba'
 )
