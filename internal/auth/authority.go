@@ -219,6 +219,30 @@ func (r *Records) has(objType, name, user string, groups []string, explain bool)
 	return sum, by
 }
 
+// GrantsAnywhere reports whether a user or one of its groups has one of some authorities on any profile of an object type.
+func (r *Records) GrantsAnywhere(objType, user string, groups []string, wanted Auth) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	keys := []recordKey{{objType, Principal, user}}
+	for _, g := range groups {
+		keys = append(append(keys, recordKey{objType, Group, g}), r.spellings[g]...)
+	}
+	return slices.ContainsFunc(keys, func(k recordKey) bool { return k.objType == objType && r.of[k].grants(wanted) })
+}
+
+// grants may be called on nil.
+func (p *profiles) grants(wanted Auth) bool {
+	if p == nil {
+		return false
+	}
+	for _, a := range p.exact {
+		if a&wanted != 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.generic, func(rec Record) bool { return rec.Auths&wanted != 0 })
+}
+
 func (p *profiles) find(name string) (Auth, string, bool) {
 	if a, ok := p.exact[name]; ok {
 		return a, name, true

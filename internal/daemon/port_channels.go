@@ -25,7 +25,7 @@ func (d *daemon) addMQTT(f *features) error {
 	d.addPortChannels(f, d.mqtt, d.mqtt.Channels)
 	d.metrics = append(d.metrics, d.mqtt.Samples)
 	f.options.Hooks = append(f.options.Hooks, d.mqtt.Hook())
-	executor.In(&f.options).AddChecks(mqtt.Check())
+	executor.In(&f.options).AddChecks(mqtt.Check(), mqtt.QueueCheck())
 	executor.In(&f.options).Add(portchannel.ServiceCommands(d.ownPorts...)...)
 	return nil
 }

@@ -141,6 +141,9 @@ func (d *DryRun) granted(user string, n access.Need, by []string) {
 
 // deny refuses a call for lack of authority.
 func deny(c *Conn, denial *access.Denial) error {
+	if t := c.opt.topicClient; t != nil && !denial.GroupsUnknown && t.repeatsDenial() {
+		return mqi.E(denial.Op, denial.Need.Name, mqi.MQRC_NOT_AUTHORIZED)
+	}
 	if c.dry == nil {
 		return c.m.access.Deny(denial)
 	}

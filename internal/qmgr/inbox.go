@@ -99,6 +99,24 @@ type InboxSub struct {
 	Held         bool   // the connection has a handle already, and gets no other
 }
 
+// MaySubscribe checks a filter before a queue is created for it. SUB(DISABLED) and the like apply only to a new subscriber.
+func (t *TopicClient) MaySubscribe(filter string, durable, isNew bool) (err error) {
+	if err := t.begin("MQSUB", filter); err != nil {
+		return err
+	}
+	defer t.verb.Unlock()
+	defer func() { t.traceRefusal("MQSUB", trace.Event{Topic: filter}, nil, err) }()
+	s := &subscribing{c: t.Conn, m: t.m, sd: new(mqi.DefaultSD()), user: t.who.User, full: filter}
+	s.sd.ObjectString = filter
+	if err := s.maySubscribe(filter, s.scheme, auth.Subscribe); err != nil || !isNew {
+		return err
+	}
+	if no := t.m.subs.Stopped(filter, durable); no != nil {
+		return s.fail(no.Reason)
+	}
+	return nil
+}
+
 // SubscribeInbox creates a subscription, or opens and updates the one that has the same name, filter and inbox.
 func (t *TopicClient) SubscribeInbox(ctx context.Context, sub InboxSub) (hsub Handle, err error) {
 	c := t.Conn

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"bytes"
 	"context"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -20,6 +21,22 @@ type TopicClient struct {
 	md      mqi.MD
 	pmo     mqi.PMO
 	message TopicMessage // that is being published
+
+	denials    int
+	lastLogged time.Time // of a denial
+}
+
+// loggedDenials is how many of a TopicClient's refusals for lack of authority are logged, before only one a minute is.
+const loggedDenials = 10
+
+// repeatsDenial counts a refusal, and reports whether to leave it out of the log. A client may never learn of its refusals.
+func (t *TopicClient) repeatsDenial() bool {
+	now := t.m.opt.Clock.Now()
+	if t.denials++; t.denials > loggedDenials && now.Sub(t.lastLogged) < time.Minute {
+		return true
+	}
+	t.lastLogged = now
+	return false
 }
 
 // TopicMessage is a publication of a TopicClient. Its slices must not change afterwards.

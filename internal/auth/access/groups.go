@@ -48,6 +48,14 @@ func (ctl *Control) AwaitMissing(ctx context.Context, id *auth.Identity, n *Need
 	return lacks, by
 }
 
+// HasTopicAuthority reports whether an identity has PUB or SUB on any topic. It waits for unknown groups as AwaitMissing does.
+func (ctl *Control) HasTopicAuthority(ctx context.Context, id *auth.Identity) bool {
+	granted := func() bool {
+		return !id.Unproven && ctl.AuthRecords().GrantsAnywhere("TOPIC", id.User, id.Groups, auth.Publish|auth.Subscribe)
+	}
+	return id.Admin || granted() || ctl.CompleteGroups(ctx, id) && granted()
+}
+
 // GroupLookup starts to look up a user's groups. It returns nil if Account would not wait, and otherwise a channel that
 // the end of the lookup closes.
 func (ctl *Control) GroupLookup(user string) (lookup <-chan struct{}) {

@@ -44,8 +44,10 @@ type conn struct {
 	received, sent atomic.Int64
 
 	in        packet.Reader
-	arriving  int64    // of memory.arriving
-	releases  []func() // what the login has acquired
+	arriving  int64     // of memory.arriving
+	arriveBy  time.Time // while that is not 0
+	releases  []func()  // what the login has acquired
+	resumed   *record   // during the login, the session as it was; nil if it is new
 	mq        *qmgr.TopicClient
 	puts      publisher
 	deliverer *deliverer // nil until the session has a subscription
@@ -94,6 +96,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.loggedIn.Load() {
 		deadline = c.deadline(c.idle)
 	}
+	if c.arriving > 0 && (deadline.IsZero() || c.arriveBy.Before(deadline)) {
+		deadline = c.arriveBy
+	}
 	if err := c.nc.SetReadDeadline(deadline); err != nil {
 		return 0, err
 	}
@@ -115,7 +120,7 @@ func (c *conn) reserve(n int) error {
 	if !c.e.memory.arriving.Add(int64(n) - c.arriving) {
 		return packet.Errorf(packet.QuotaExceeded, "large packets that are still arriving have used up their share of the queue manager's memory")
 	}
-	c.arriving = int64(n)
+	c.arriving, c.arriveBy = int64(n), c.e.clock.Now().Add(minReadTimeout+time.Duration(n/minReadRate)*time.Second)
 	return nil
 }
 

@@ -45,6 +45,7 @@ type Engine struct {
 	mu       invariants.Mutex
 	sessions map[string]*session // by client id
 	inboxes  map[string]*session // by the name of their queue
+	conns    map[*conn]bool      // that have been admitted
 
 	groupTurn invariants.Turn
 	groups    map[string]*group // by $share/NAME/FILTER; under groupTurn
@@ -52,7 +53,8 @@ type Engine struct {
 
 // New returns an engine without running channels.
 func New(o portchannel.Options) *Engine {
-	e := &Engine{opt: o, sessions: map[string]*session{}, inboxes: map[string]*session{}, groups: map[string]*group{}}
+	e := &Engine{opt: o, sessions: map[string]*session{}, inboxes: map[string]*session{}, groups: map[string]*group{},
+		conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
 		Unusable: unusable,
@@ -126,7 +128,7 @@ func admits(d *objdef.Def, v packet.Version) bool {
 func unusable(d *objdef.Def) error {
 	switch {
 	case !objdef.Blank(d.Get("SSLKEYR")):
-		return errors.New("it has its own SSLKEYR; clear that, and use the keys of the queue manager")
+		return errors.New("it has its own SSLKEYR; clear that, and set SSLCIPH to use the keys of the queue manager")
 	case !admits(d, packet.V31) && !admits(d, packet.V311):
 		return errors.New("its PROTOCOL has neither MQTTV3 nor MQTTV311, and WebSockets are not supported")
 	}
@@ -137,7 +139,7 @@ func unusable(d *objdef.Def) error {
 func (e *Engine) purge(r *executor.Request, channel, clientID string) (err error) {
 	for _, s := range e.allSessions() {
 		if portchannel.Matches(clientID, s.id) {
-			err = errors.Join(err, s.evict(r.Context(), func() bool { return s.Channel == channel }))
+			err = errors.Join(err, s.purge(r.Context(), channel))
 		}
 	}
 	return err
@@ -151,7 +153,7 @@ func (e *Engine) Hook() qmgr.ObjectHook {
 		}
 		var s *session
 		if e.locked(func() { s = e.inboxes[old.Name] }); s != nil {
-			e.background(func() { s.logFailure(s.evict(context.Background(), func() bool { return s.Inbox == old.Name })) })
+			e.background(func() { s.logFailure(s.endWithInbox(old.Name)) })
 		}
 	}}
 }
@@ -162,6 +164,18 @@ func Check() executor.Check {
 		Concerns: func(old, next *objdef.Def) bool { return old != nil && next != nil && old.SubExtra().Inbox },
 		Validate: func(_ *executor.Request, old, _ *objdef.Def) *attr.Reply {
 			return command.Conflict(mqi.MQRC_SUBSCRIPTION_IN_USE, old.Name, "it belongs to an MQTT session, and only its client can change it")
+		}}
+}
+
+// QueueCheck keeps the order of a session's queue, on which the repetition of unacknowledged messages relies.
+func QueueCheck() executor.Check {
+	return executor.Check{Class: objdef.ClassQueue,
+		Concerns: func(old, next *objdef.Def) bool {
+			return old != nil && next != nil && strings.HasPrefix(old.Name, qmgr.InboxPrefix) &&
+				(old.Get("MSGDLVSQ") != next.Get("MSGDLVSQ") || old.Get("DEFPRTY") != next.Get("DEFPRTY"))
+		},
+		Validate: func(_ *executor.Request, old, _ *objdef.Def) *attr.Reply {
+			return command.Conflict(mqi.MQRC_OBJECT_IN_USE, old.Name, "it belongs to an MQTT session, so MSGDLVSQ and DEFPRTY cannot change")
 		}}
 }
 

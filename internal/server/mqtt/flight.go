@@ -93,7 +93,7 @@ func (d *deliverer) dropStale(src *source, next *messageKey) (same *flight) {
 	return same
 }
 
-// acknowledged applies a client's reply. One that fits no flight is ignored, because it may be meant for an earlier connection.
+// acknowledged applies a client's reply. One that matches no flight is ignored, because it may be meant for an earlier connection.
 func (d *deliverer) acknowledged(ack packet.Ack) {
 	f := d.s.flightOf(ack.ID)
 	if f == nil || f.stage != ack.Type {

@@ -27,6 +27,11 @@ const (
 	closeTimeout = 2 * time.Second
 	// minWriteTimeout is how long a client with a keep-alive may at least take to read some output.
 	minWriteTimeout = 60 * time.Second
+	// shortWriteTimeout replaces it while output has used up its memory.
+	shortWriteTimeout = 5 * time.Second
+	// Each part of a large packet must arrive within minReadTimeout, and a second more for each minReadRate bytes.
+	minReadTimeout = 60 * time.Second
+	minReadRate    = 16 << 10
 )
 
 // What is charged to memory.state, apart from the texts.
@@ -36,6 +41,8 @@ const (
 	subscriptionCost = 3 << 10
 	// textCost is per byte of a filter. Each byte can be a level of the tree.
 	textCost = 64
+	// idBlockCost is for idBlock ids of QoS 2 messages that await PUBREL.
+	idBlock, idBlockCost = 64, 2 << 10
 )
 
 var errNoMemory = packet.Errorf(packet.QuotaExceeded,
@@ -50,6 +57,7 @@ type memory struct {
 
 	writing    atomic.Int64 // output that waits for sockets
 	maxWriting int64
+	watched    atomic.Bool // Engine.checkOutput is due
 }
 
 func (m *memory) init() {
@@ -67,5 +75,8 @@ func (m *memory) take(n int64) bool {
 
 // congested reports whether clients that read slowly hold so much that each gets only one message at a time.
 func (m *memory) congested() bool { return m.writing.Load() > m.maxWriting }
+
+// exhausted reports whether deliveries must wait.
+func (m *memory) exhausted() bool { return m.writing.Load() > 4*m.maxWriting }
 
 func filterCost(filter string) int64 { return subscriptionCost + textCost*int64(len(filter)) }

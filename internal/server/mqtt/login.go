@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
@@ -54,7 +56,7 @@ func (c *conn) login() error {
 	if c.ctx.Err() != nil {
 		return context.Cause(c.ctx)
 	}
-	c.session.accepted = true
+	c.session.accepted, c.resumed = true, nil
 	c.in.Max = int(min(c.e.qm.QmgrDef().Int("MAXMSGL")+headerRoom, c.e.memory.arriving.Size))
 	reply.MaxPacketSize = uint32(c.in.Max)
 	c.idle = time.Duration(hello.KeepAlive) * 1500 * time.Millisecond
@@ -89,6 +91,9 @@ func (c *conn) agree(hello *packet.Connect, reply *packet.Connack) error {
 
 // admit identifies the client, and acquires what it needs before it may touch a session.
 func (c *conn) admit(hello *packet.Connect) error {
+	if err := unusable(c.def); err != nil { // it has been altered since its start
+		return c.refuse(&portchannel.Refusal{ID: "AMQ9510E", Err: fmt.Errorf("the channel cannot be used: %w", err)}, errUnavailable)
+	}
 	a := access.ClientAttempt{ApplName: c.clientID, ApplType: mqi.MQAT_UNIX}
 	if hello.HasPassword {
 		a.Credentials = access.Credentials{Given: true, User: hello.User, Password: string(hello.Password)}
@@ -102,10 +107,21 @@ func (c *conn) admit(hello *packet.Connect) error {
 	if user.Unproven { // with no check of CONNECT, it could otherwise end the sessions of the real user
 		return c.deny("it only asserts that it is the administrator %s", user.User)
 	}
+	// Without a check of CONNECT, any user could otherwise take client ids and memory.
+	switch hasAuthority := c.e.qm.Access().HasTopicAuthority(c.ctx, &c.user); {
+	case !hasAuthority && c.user.GroupsUnknown:
+		return c.postpone(auth.ErrUnavailable)
+	case !hasAuthority:
+		return c.deny("user %s has neither PUB nor SUB on any topic; grant them with SET AUTHREC OBJTYPE(TOPIC)", user.User)
+	}
 	if !c.e.memory.take(connectionCost) {
 		return c.refuse(&portchannel.Refusal{ID: "AMQ9513E", Err: errNoMemory}, quiet{errNoMemory})
 	}
-	c.releases = append(c.releases, func() { c.e.memory.take(-connectionCost) })
+	c.e.locked(func() { c.e.conns[c] = true })
+	c.releases = append(c.releases, func() {
+		c.e.locked(func() { delete(c.e.conns, c) })
+		c.e.memory.take(-connectionCost)
+	})
 	leave, err := c.e.Channels.Enter(c.ch, c.nc)
 	if err != nil {
 		return c.refuse(err, errUnavailable)
@@ -135,7 +151,7 @@ func (c *conn) deny(format string, a ...any) error {
 	return errNotAuthorized
 }
 
-// postpone refuses an identified client for a fault that may pass.
+// postpone refuses an identified client for an error that may pass.
 func (c *conn) postpone(err error) error {
 	c.warn("AMQ9510E", "was refused as client %q: its session is not available: %v", c.clientID, err)
 	return errUnavailable

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"errors"
 	"os"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/store/spool"
@@ -12,7 +13,7 @@ const (
 	// Deliveries wait while deliveryBacklog bytes are unwritten, and the connection stops reading at maxBacklog.
 	deliveryBacklog = 64 << 10
 	maxBacklog      = 256 << 10
-	// A longer payload waits for a slow client in a spool, which counts against the memory budget.
+	// A longer payload waits for a slow client in a spool, which moves most of it to disk if memory is short.
 	spoolAbove = 64 << 10
 )
 
@@ -28,19 +29,27 @@ type output struct {
 
 	reader    chan struct{} // closed when output has been taken, if the reader waits for that
 	deliverer *deliverer    // woken then
+
+	taken, payloadCost int   // the memory of what is being written, and of payload
+	charged            int64 // to memory.writing
+
+	writeBegan   atomic.Int64 // how long after the connection's start the current write began; 0 if there is none
+	socketFailed bool         // it belongs to the writer
 }
 
 // send queues packets, and makes sure that they are being written.
 func (c *conn) send(packets []byte) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	c.out.add(packets)
+	c.addOutput(packets)
 	c.startWriter()
 }
 
-func (o *output) add(packets []byte) {
-	if !o.closed {
+// addOutput requires c.out.mu.
+func (c *conn) addOutput(packets []byte) {
+	if o := &c.out; !o.closed {
 		o.pending = append(o.pending, packets...)
+		c.chargeOutput()
 	}
 }
 
@@ -48,7 +57,7 @@ func (o *output) add(packets []byte) {
 func (c *conn) sendLater(packets []byte) (mustFlush bool) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	if c.out.add(packets); len(c.out.pending) >= deliveryBacklog/2 {
+	if c.addOutput(packets); len(c.out.pending) >= deliveryBacklog/2 {
 		c.startWriter()
 	}
 	mustFlush, c.out.listed = !c.out.listed, true
@@ -71,6 +80,8 @@ func (c *conn) sendSpooled(packets []byte, payload *spool.Spool) {
 		return
 	}
 	c.out.before, c.out.payload, c.out.pending = append(c.out.pending, packets...), payload, nil
+	c.out.payloadCost = payload.Uncounted() + drainBuffer
+	c.chargeOutput()
 	c.startWriter()
 }
 
@@ -89,12 +100,16 @@ func (c *conn) hasSpace(staged int, d *deliverer) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	backlog := len(o.pending) + staged
-	if !o.closed && o.payload == nil && backlog < deliveryBacklog && (backlog == 0 && o.writer == nil || !c.e.memory.congested()) {
+	hasMemory := !c.e.memory.congested() || backlog == 0 && o.writer == nil && !c.e.memory.exhausted()
+	if !o.closed && o.payload == nil && backlog < deliveryBacklog && hasMemory {
 		return true
 	}
 	if d != nil {
 		o.deliverer = d
 		c.startWriter()
+	}
+	if d != nil && !hasMemory {
+		c.e.watchOutput()
 	}
 	return false
 }
@@ -108,7 +123,8 @@ func (c *conn) write() {
 		}
 		_, err := c.Write(data)
 		if payload != nil && err == nil {
-			if err = payload.Drain(c); err != nil {
+			err = payload.Drain(c)
+			if err != nil && !c.out.socketFailed {
 				c.abort(err)
 			}
 		}
@@ -123,14 +139,16 @@ func (c *conn) write() {
 }
 
 // Write writes to the socket. Only the writer calls it.
-func (c *conn) Write(p []byte) (int, error) {
+func (c *conn) Write(p []byte) (n int, err error) {
 	invariants.Blocking("writing to an MQTT client")
-	c.e.memory.writing.Add(int64(len(p)))
-	defer c.e.memory.writing.Add(-int64(len(p)))
-	if err := c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout))); err != nil {
-		return 0, err
+	c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.started))))
+	defer c.out.writeBegan.Store(0)
+	err = c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout)))
+	if err == nil {
+		n, err = c.nc.Write(p)
 	}
-	return c.nc.Write(p)
+	c.out.socketFailed = err != nil
+	return n, err
 }
 
 func (c *conn) dropOutput() {
@@ -139,6 +157,7 @@ func (c *conn) dropOutput() {
 	defer o.mu.Unlock()
 	o.payload.Free()
 	o.closed, o.before, o.payload, o.pending = true, nil, nil, nil
+	c.chargeOutput()
 }
 
 // takePending swaps the next output for an empty buffer. If there is none, it returns nil and the writer must end.
@@ -164,12 +183,14 @@ func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *sp
 		close(o.writer)
 		o.writer, o.pending = nil, nil
 	}
+	o.taken = cap(data)
+	c.chargeOutput()
 	return data, payload
 }
 
 // awaitOutputSpace keeps a peer that sends without reading from filling the memory with replies.
 func (c *conn) awaitOutputSpace() {
-	for taken := c.out.fullUntil(); taken != nil && c.ctx.Err() == nil; taken = c.out.fullUntil() {
+	for taken := c.outputFullUntil(); taken != nil && c.ctx.Err() == nil; taken = c.outputFullUntil() {
 		select {
 		case <-taken:
 		case <-c.ctx.Done():
@@ -177,10 +198,11 @@ func (c *conn) awaitOutputSpace() {
 	}
 }
 
-func (o *output) fullUntil() <-chan struct{} {
+func (c *conn) outputFullUntil() <-chan struct{} {
+	o := &c.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.pending) < maxBacklog {
+	if len(o.pending) < keptBuffer || len(o.pending) < maxBacklog && !c.e.memory.exhausted() {
 		return nil
 	}
 	o.reader = make(chan struct{})
@@ -197,7 +219,7 @@ func (c *conn) closeOutput(last []byte) {
 func (c *conn) sendLast(last []byte) (writer <-chan struct{}) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	c.out.add(last)
+	c.addOutput(last)
 	c.startWriter()
 	c.out.closed = true
 	return c.out.writer

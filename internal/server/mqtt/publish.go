@@ -26,6 +26,7 @@ type publisher struct {
 	messages, bytes int
 	replies         []byte          // sent after the commit
 	ids             map[uint16]bool // the batch's changes to session.received
+	idBlocks        int             // charged for session.received
 
 	subscribers []*conn // that have been handed messages, and need a flush
 }
@@ -33,10 +34,13 @@ type publisher struct {
 func (c *conn) publish(raw packet.Raw) error {
 	b, p := &c.puts, &c.puts.packet
 	err := p.Decode(c.version, raw)
-	payload := p.Payload
-	p.Payload = nil // an idle connection must not keep it
 	if err == nil && p.Alias != 0 {
 		err = c.resolveAlias(p)
+	}
+	m := p.Message
+	p.Payload = nil // an idle connection must not keep much
+	if len(p.Topic)+cap(p.Properties) > keptBuffer {
+		p.Topic, p.Properties = "", nil
 	}
 	switch {
 	case err != nil:
@@ -47,11 +51,14 @@ func (c *conn) publish(raw packet.Raw) error {
 	case p.QoS == 2 && c.version == packet.V5 && c.unreleased() >= receiveMaximum:
 		return packet.Errorf(packet.ReceiveMaximumExceeded, "it has more than %d messages in flight", receiveMaximum)
 	case !raw.Owned:
-		payload = bytes.Clone(payload)
+		m.Payload = bytes.Clone(m.Payload)
 	}
-	m := p.Message
-	m.Payload = payload
-	alone := m.Retain && len(payload) == 0 // a clear must follow the publication that it removes, and precede the next
+	if p.QoS == 2 {
+		if err := c.reserveID(); err != nil {
+			return err
+		}
+	}
+	alone := m.Retain && len(m.Payload) == 0 // a clear must follow the publication that it removes, and precede the next
 	if alone {
 		if err := c.commitPuts(); err != nil {
 			return err
@@ -155,6 +162,21 @@ func (c *conn) awaitsRelease(id uint16) bool {
 		return received
 	}
 	return c.session.received[id]
+}
+
+// reserveID charges for the ids of QoS 2 messages, which MQTT 3 does not limit. The session's own cost covers the first block.
+func (c *conn) reserveID() error {
+	b := &c.puts
+	if (len(c.session.received)+len(b.ids))/idBlock <= b.idBlocks {
+		return nil
+	}
+	if !c.e.memory.take(idBlockCost) {
+		return errNoMemory
+	}
+	if b.idBlocks++; b.idBlocks == 1 {
+		c.releases = append(c.releases, func() { c.e.memory.take(-idBlockCost * int64(b.idBlocks)) })
+	}
+	return nil
 }
 
 func (c *conn) unreleased() int {

@@ -61,13 +61,17 @@ func (s *session) flightEntry(f *flight, released bool) qmgr.StateEntry {
 	return s.packetEntry(flightKind, f.id, append(value, f.key.id[:]...))
 }
 
+func (r *record) encode() ([]byte, error) {
+	text, err := json.Marshal(r)
+	return append([]byte{recordVersion}, text...), err
+}
+
 // save writes the record if it has changed.
 func (s *session) save() error {
 	if !s.Durable {
 		return nil
 	}
-	text, err := json.Marshal(&s.record)
-	value := append([]byte{recordVersion}, text...)
+	value, err := s.record.encode()
 	if err != nil || bytes.Equal(value, s.stored) {
 		return err
 	}

@@ -29,6 +29,7 @@ type session struct {
 	conn    *conn // the attached one, or nil
 	exists  bool  // false until its first connection is attached
 	removed bool  // it is no longer in Engine.sessions
+	purged  bool  // it ends with its connection
 	timer   clock.Timer
 
 	record
@@ -58,7 +59,7 @@ func (e *Engine) lockSession(id string) (s *session) {
 }
 
 // newSession requires e.mu, unless the engine is starting. Packet ids begin anywhere, so that a late reply to a message from before
-// a restart is unlikely to fit a new one.
+// a restart is unlikely to match a new one.
 func (e *Engine) newSession(id string) *session {
 	s := &session{e: e, id: id, lastID: uint16(e.clock.Now().UnixMilli())}
 	e.sessions[id] = s
@@ -118,6 +119,9 @@ func (c *conn) tryAttach(hello *packet.Connect) (present bool, earlier *conn, er
 		return false, nil, err
 	}
 	s.stopTimer()
+	if present {
+		c.resumed = &earlierRecord
+	}
 	s.exists, s.conn, s.accepted, c.session = true, c, false, s
 	c.releases = append(c.releases, c.detach)
 	return present, nil, nil
@@ -125,7 +129,7 @@ func (c *conn) tryAttach(hello *packet.Connect) (present bool, earlier *conn, er
 
 // cost is what the session should have charged to memory.state.
 func (s *session) cost() int64 {
-	n := int64(sessionCost + 8*len(s.id))
+	n := int64(sessionCost + 8*len(s.id) + len(s.received)/idBlock*idBlockCost)
 	if s.Will != nil {
 		n += 3 * int64(len(s.Will.Topic)+len(s.Will.Payload)+len(s.Will.Properties)) // with its encoded copy
 	}
@@ -158,11 +162,19 @@ func (c *conn) detach() {
 	s.turn.Lock()
 	defer s.turn.Unlock()
 	s.conn = nil
-	if !s.accepted || context.Cause(c.ctx) == errDisconnected && c.farewell.Code == packet.Success {
+	switch was := c.resumed; {
+	case !s.accepted && was != nil: // a refused client must not end its session
+		s.Channel, s.Expiry, s.Ends, s.Will = was.Channel, was.Expiry, was.Ends, was.Will
+	case !s.accepted:
+		s.Expiry, s.Will = 0, nil
+	case context.Cause(c.ctx) == errDisconnected && c.farewell.Code == packet.Success:
 		s.Will = nil
 	}
 	if c.farewell.SetsExpiry {
 		s.Expiry = c.farewell.SessionExpiry
+	}
+	if s.purged {
+		s.Expiry, s.Ends = 0, 0
 	}
 	s.startAbsence()
 	s.runDue()
@@ -230,14 +242,38 @@ func (s *session) stopTimer() {
 	}
 }
 
-// evict ends the session if chosen says so, which it asks under the turn.
-func (s *session) evict(ctx context.Context, chosen func() bool) error {
+// purge ends the session if it was last used on a channel, even if its client has just connected again.
+func (s *session) purge(ctx context.Context, channel string) error {
+	c, err := s.removeOrMark(ctx, channel)
+	if c != nil {
+		c.Disconnect(portchannel.Purged)
+		<-c.detached
+	}
+	return err
+}
+
+// removeOrMark returns the attached connection, if the session must wait for its end.
+func (s *session) removeOrMark(ctx context.Context, channel string) (*conn, error) {
 	s.turn.Lock()
 	defer s.turn.Unlock()
-	if s.conn != nil || !s.exists || s.removed || !chosen() { // a client that has just connected again keeps its session
+	switch {
+	case !s.exists || s.removed || s.Channel != channel:
+		return nil, nil
+	case s.conn != nil:
+		s.purged = true
+		return s.conn, nil
+	}
+	return nil, s.remove(ctx)
+}
+
+// endWithInbox ends the session if this queue, which has been deleted, is still its own.
+func (s *session) endWithInbox(name string) error {
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	if s.conn != nil || !s.exists || s.removed || s.Inbox != name {
 		return nil
 	}
-	return s.remove(ctx)
+	return s.remove(context.Background())
 }
 
 // remove ends a session that has no connection. The caller holds the turn. The record goes first: the next start deletes a queue

@@ -33,6 +33,9 @@ func (d *deliverer) share(filter string, sub subscription) error {
 	case !member && len(s.Shares) >= maxShares:
 		return packet.Errorf(packet.QuotaExceeded, "a session can have %d shared subscriptions", maxShares)
 	}
+	if err := d.mq.MaySubscribe(topics, true, !member); err != nil {
+		return err
+	}
 	src := d.sourceOf(filter)
 	if src == nil {
 		var err error

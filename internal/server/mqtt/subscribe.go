@@ -68,7 +68,7 @@ func (c *conn) changeFilters(raw packet.Raw) error {
 	}
 	if c.deliverer == nil {
 		if c.deliverer, err = newDeliverer(c); err != nil {
-			return c.fail("its second connection", err)
+			return c.fail("the start of its deliveries", err)
 		}
 		c.deliverer.start()
 	}
@@ -126,6 +126,9 @@ func (d *deliverer) subscribe(filter string, sub subscription) (granted packet.C
 	if strings.HasPrefix(filter, sharePrefix) {
 		sub.Options = sub.Options.Limited(1) // another member may get a message again, which QoS 2 forbids
 		return packet.Code(sub.Options.QoS()), d.share(filter, sub)
+	}
+	if err := d.mq.MaySubscribe(filter, s.Durable, !own); err != nil {
+		return 0, err
 	}
 	if err := d.openInbox(); err != nil {
 		return 0, err

@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
@@ -44,7 +45,7 @@ func (s *session) publishWill() {
 	if w == nil {
 		return
 	}
-	if w.user == nil {
+	if w.user == nil || w.Delay > 0 { // its groups may have changed
 		w.user = s.e.qm.Access().ContextIdentity(s.User)
 		w.user.Admin = w.user.Admin && w.Admin
 	}
@@ -56,7 +57,10 @@ func (s *session) publishWill() {
 		if m.Expires = w.Expiry != nil; m.Expires {
 			m.Expiry = *w.Expiry
 		}
-		err = failure(mq.Publish(ctx, nil, new(messageOf(&m, s.id, new([]byte))), false))
+		err = failure(mq.Publish(ctx, nil, new(messageOf(&m, s.id, new([]byte))), s.stored != nil))
+	}
+	if err == nil && s.stored != nil {
+		err = s.commitWithoutWill(mq)
 	}
 	if err != nil && s.e.ending.Load() {
 		return
@@ -64,4 +68,21 @@ func (s *session) publishWill() {
 	if s.Will = nil; err != nil {
 		s.e.qm.Log().Warn().Str(obs.FieldAMQ, "AMQ9510E").Str("clientid", s.id).Err(err).Msgf("the will of MQTT client %q was not published", s.id)
 	}
+}
+
+// commitWithoutWill commits the will together with the record that lacks it, so that a kill cannot repeat it.
+func (s *session) commitWithoutWill(mq *qmgr.TopicClient) error {
+	without := s.record
+	without.Will = nil
+	value, err := without.encode()
+	if err == nil {
+		err = mq.SetState(store.TableChannels, s.key(), value)
+	}
+	if err == nil {
+		err = mq.Commit(context.Background())
+	}
+	if err == nil {
+		s.stored = value
+	}
+	return err
 }

@@ -13,6 +13,7 @@ import (
 
 // service is how scripts for IBM MQ define the service.
 const service = `DEFINE SERVICE(SYSTEM.MQXR.SERVICE) CONTROL(QMGR) SERVTYPE(SERVER) STARTCMD('/opt/mqm/mqxr/bin/runMQXRService.sh') REPLACE
+SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHADD(PUB,SUB)
 `
 
 const defineChannel = "DEFINE CHANNEL(MQTT) CHLTYPE(MQTT) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('device') REPLACE"

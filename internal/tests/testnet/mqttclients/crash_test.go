@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -163,8 +162,12 @@ func TestAcknowledgedPublicationsSurvivePowerLoss(t *testing.T) {
 	r := &receiver{held: map[uint16]bool{}, got: map[string]int{}}
 	for cut := range cuts {
 		s.version = byte(3 + cut%3)
-		received := make(chan error)
-		go func() { received <- r.run(s) }()
+		received := make(chan error, 1)
+		if cut%4 < 2 {
+			go func() { received <- r.run(s) }()
+		} else { // a delivery before the cut would hide a missing sync
+			received <- nil
+		}
 		var after *crashfs.FS
 		replies := 1 + random.IntN(perCut)
 		_ = senders[cut%2].run(s, (cut/2+1)*perCut, func() { // the cut ends it
@@ -189,23 +192,6 @@ func TestAcknowledgedPublicationsSurvivePowerLoss(t *testing.T) {
 			t.Errorf("message %d arrived %d times with QoS 1, and %d times with QoS 2", i, once, twice)
 		}
 	}
-}
-
-// requireClient skips the test if a command fails, unless the clients are required.
-func requireClient(t *testing.T, command ...string) {
-	if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-		if os.Getenv("REQUIRE_MQTT_CLIENTS") == "1" {
-			t.Fatalf("%q: %v\n%s", command, err, out)
-		}
-		t.Skipf("%q fails (REQUIRE_MQTT_CLIENTS=1 makes this an error)", command)
-	}
-}
-
-// mosquitto returns mosquitto_pub or mosquitto_sub for the server.
-func (s *server) mosquitto(program string, args ...string) *exec.Cmd {
-	requireClient(s.t, "sh", "-c", "command -v "+program)
-	return exec.CommandContext(s.t.Context(), program, append([]string{"-h", "127.0.0.1", "-p", portOf(s.addr), "-V",
-		strings.ReplaceAll(versionNames[s.version], ".", "")}, args...)...)
 }
 
 // withoutResets returns a relay to the server that ends connections in order. Mosquitto 2.0.11 drops a message if it cannot write its

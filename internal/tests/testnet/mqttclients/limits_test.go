@@ -110,6 +110,37 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	equal(t, "filters once the others have gone", granted("next"), 5000)
 }
 
+func TestStalledClientsCannotTakeAllMemory(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const budget, clients = 128 << 20, 150
+	s := startServer(t, "QM", 4, testnet.Options{Process: true, Env: []string{fmt.Sprint("GOMEMLIMIT=", budget)}})
+	for i := range clients {
+		s.dial(fmt.Sprint("stalled", i)).subscribe(0, "large") // none has a keep-alive
+	}
+	p := s.dial("p").subscribe(1, "ok")
+	p.publish("large", 0, strings.Repeat("x", 3<<20), strings.Repeat("y", 3<<20), strings.Repeat("z", 3<<20))
+	s.WaitLog("AMQ9259E")
+	p.publish("ok", 1, "m")
+	p.expect("m")
+}
+
+func TestPurgeEndsASessionWhoseClientHasReturned(t *testing.T) {
+	testtier.Long(t)
+	s := newServer(t, 4)
+	s.dial("silent") // the command waits until this one is closed
+	c, purged := s.resume("c").subscribe(1, "t"), make(chan error)
+	go func() {
+		_, err := s.TryMQSC("PURGE CHANNEL(MQTT) CHLTYPE(MQTT)")
+		purged <- err
+	}()
+	c.awaitEnd()
+	c.nc.Close()
+	s.resume("c")
+	must(t, <-purged)
+	s.awaitSessions(0, 0)
+}
+
 func TestMaxChannelsApplies(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "QM", 4, testnet.Options{Embedded: true, INI: "Channels:\n MaxChannels=1\n"})

@@ -3,7 +3,9 @@ package mqttclients_test
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
@@ -43,4 +45,21 @@ func TestPaho(t *testing.T) {
 	eachVersion(t, func(t *testing.T, s *server) {
 		run(t, exec.CommandContext(t.Context(), python, "-B", "testdata/paho_checks.py", portOf(s.addr), fmt.Sprint(s.version)))
 	})
+}
+
+// requireClient skips the test if a command fails, unless the clients are required.
+func requireClient(t *testing.T, command ...string) {
+	if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+		if os.Getenv("REQUIRE_MQTT_CLIENTS") == "1" {
+			t.Fatalf("%q: %v\n%s", command, err, out)
+		}
+		t.Skipf("%q fails (REQUIRE_MQTT_CLIENTS=1 makes this an error)", command)
+	}
+}
+
+// mosquitto returns mosquitto_pub or mosquitto_sub for the server.
+func (s *server) mosquitto(program string, args ...string) *exec.Cmd {
+	requireClient(s.t, "sh", "-c", "command -v "+program)
+	return exec.CommandContext(s.t.Context(), program, append([]string{"-h", "127.0.0.1", "-p", portOf(s.addr), "-V",
+		strings.ReplaceAll(versionNames[s.version], ".", "")}, args...)...)
 }

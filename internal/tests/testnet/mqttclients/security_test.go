@@ -28,6 +28,9 @@ func TestAClientNeedsAnIdentity(t *testing.T) {
 		s.wantDenial(hello{id: "c"})
 		s.wantDenial(hello{id: "c", user: "alice"})
 		s.wantDenial(hello{id: "c", user: "alice", password: "wrong"})
+		s.wantDenial(as("alice", "c"))
+		s.WaitLog("user alice has neither PUB nor SUB")
+		s.MQSC("SET AUTHREC PROFILE('OTHER.*') OBJTYPE(TOPIC) PRINCIPAL('alice') AUTHADD(SUB)")
 		s.connect(as("alice", "c"))
 		contains(t, s.MQSC("DISPLAY CHSTATUS(MQTT) CLIENTID('c')"), "MCAUSER(alice)")
 
@@ -45,7 +48,8 @@ func TestAUserStaysWithinItsAuthority(t *testing.T) {
 	eachVersion(t, func(t *testing.T, s *server) {
 		s.requirePasswords(auth.CheckAll, "device", "guest")
 		s.MQSC(`DEFINE TOPIC(OPEN) TOPICSTR('open')
-SET AUTHREC PROFILE(OPEN) OBJTYPE(TOPIC) PRINCIPAL('guest') AUTHADD(PUB,SUB)`)
+SET AUTHREC PROFILE(OPEN) OBJTYPE(TOPIC) PRINCIPAL('guest') AUTHADD(PUB,SUB)
+SET AUTHREC PROFILE('UNUSED.*') OBJTYPE(TOPIC) PRINCIPAL('guest') AUTHADD(PUB)`)
 		owner := s.connect(as("device", "owner"))
 		owner.send(message{topic: "secret", body: "kept", qos: 1, retain: true})
 		owner.subscribe(1, "#").expect("kept")
@@ -76,6 +80,40 @@ SET AUTHREC PROFILE(OPEN) OBJTYPE(TOPIC) PRINCIPAL('guest') AUTHADD(PUB,SUB)`)
 		s.wantDenial(hello{id: "owner", user: "guest", password: "secret"})
 		s.connect(as("device", "late")).subscribe(1, "secret").expect("kept")
 	})
+}
+
+func TestRefusalsLeaveNothingBehind(t *testing.T) {
+	s := newServer(t, 5)
+	s.MQSC("DEFINE TOPIC(SHUT) TOPICSTR('shut')")
+	s.dial("member").subscribe(1, "$share/g/shut")
+	s.MQSC("ALTER TOPIC(SHUT) SUB(DISABLED)")
+	c := s.resume("c")
+	if code := c.trySubscribe(v5.SubOptions{}, nil, "$share/g/shut")[0]; code < 0x80 {
+		t.Errorf("a new member joined despite SUB(DISABLED), with code %d", code)
+	}
+	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB,SUB)")
+	equal(t, "SUBACK", c.trySubscribe(v5.SubOptions{}, nil, "t", "$share/g/t"), []byte{0x87, 0x87})
+	equal(t, "queues and subscriptions", s.sessions(), [2]int{1, 1})
+	for range 100 {
+		c.write(c.publishPacket(message{topic: "t"}))
+	}
+	c.ping()
+	if n := strings.Count(s.Log(), "AMQ8077W"); n == 0 || n > 20 {
+		t.Errorf("102 refusals caused %d log entries", n)
+	}
+}
+
+func TestARefusedClientKeepsItsSession(t *testing.T) {
+	s := newServer(t, 5)
+	s.resume("c").subscribe(1, "t").disconnect()
+	s.dial("p").publish("t", 1, "kept")
+	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(SUB)")
+	s.wantDenial(hello{id: "c", durable: true, props: &v5.Properties{SessionExpiryInterval: new(uint32(0))}})
+	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHADD(SUB)")
+	s.resume("c").expect("kept")
+	s.refuses("ALTER QLOCAL("+s.Attr("DISPLAY SUB('c:t') DEST", "DEST")+") MSGDLVSQ(PRIORITY)", "MQTT session")
+	s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) SSLKEYR('own')")
+	s.wantRefusal(hello{id: "later"}, 3, 0x88)
 }
 
 func TestOtherProtocolsGainNoExemptions(t *testing.T) {

@@ -112,6 +112,7 @@ func TestSharedSubscriptions(t *testing.T) {
 	b.expect("waits")
 
 	s.MQSC("DEFINE CHANNEL(MQTT) CHLTYPE(MQTT) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('stranger') REPLACE", portOf(s.addr))
+	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('stranger') AUTHADD(PUB)")
 	equal(t, "without SUB", s.dial("c").trySubscribe(v5.SubOptions{}, nil, filter, "$share/new/t"), []byte{0x87, 0x87})
 	b.unsubscribe(filter)
 	s.awaitSessions(0, 0)

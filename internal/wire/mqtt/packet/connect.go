@@ -169,7 +169,7 @@ func (c Connack) Append(b []byte, v Version) []byte {
 }
 
 // returnCodes are those of MQTT 3. It has none for a protocol error.
-var returnCodes = map[Code]byte{UnsupportedVersion: 1, BadClientID: 2, Unavailable: 3, ShuttingDown: 3, QuotaExceeded: 3, NotAuthorized: 5}
+var returnCodes = map[Code]byte{UnsupportedVersion: 1, BadClientID: 2, Unavailable: 3, QuotaExceeded: 3, NotAuthorized: 5}
 
 // AppendRefusal appends the CONNACK that refuses a client, if its version has one for the code.
 func AppendRefusal(b []byte, v Version, code Code, reason string) []byte {
