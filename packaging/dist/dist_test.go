@@ -60,3 +60,14 @@ func TestEveryGroupOfCommandsGetsManPages(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestPackagesHaveTheManualWithoutGoSource(t *testing.T) {
+	pages, err := (&release{source: "../.."}).pages()
+	var names []string
+	for _, page := range pages {
+		names = append(names, strings.TrimPrefix(page.Destination, docDir))
+	}
+	if err != nil || !slices.Contains(names, "docs/internals/testing.md") || slices.Contains(names, "docs/embed.go") {
+		t.Errorf("%v: %v", err, names)
+	}
+}

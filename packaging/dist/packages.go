@@ -64,15 +64,30 @@ func (r *release) sharedContents() ([]files.Content, error) {
 		"packaging/monitoring/dashboard.json": "/usr/share/qmgrd/dashboard.json",
 		"LICENSE":                             docDir + "copyright",
 		"README.md":                           docDir + "README.md",
-		"docs":                                docDir + "docs",
 	} {
 		contents = append(contents, r.file(filepath.Join(r.source, source), destination, 0o644))
 	}
+	pages, err := r.pages()
+	if err != nil {
+		return nil, err
+	}
+	contents = append(contents, pages...)
 	contents = append(contents, r.file(filepath.Join(r.out, notices), docDir+notices, 0o644))
 	for _, name := range r.aliases {
 		contents = append(contents, files.Content{Type: files.TypeSymlink, Source: "qmgrd", Destination: "/usr/bin/" + name})
 	}
 	return contents, nil
+}
+
+// pages lists the files of docs, without the Go source that embeds them.
+func (r *release) pages() (contents []files.Content, err error) {
+	err = fs.WalkDir(os.DirFS(r.source), "docs", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && filepath.Ext(name) != ".go" {
+			contents = append(contents, r.file(filepath.Join(r.source, name), docDir+name, 0o644))
+		}
+		return err
+	})
+	return contents, err
 }
 
 func (r *release) packageInfo(name, arch, description string) *nfpm.Info {
