@@ -2,7 +2,6 @@
 package route
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -21,8 +20,8 @@ const (
 	MaxSize = 1 << 20
 	// MaxBranches limits the trace messages that follow the copies of one publication.
 	MaxBranches = 100_000
-	// maxMessage is more than any MAXMSGL allows.
-	maxMessage = 128 << 20
+	// MaxMessage limits Target.Size. It is more than any MAXMSGL allows.
+	MaxMessage = 128 << 20
 )
 
 // Hop is what one queue manager did with a trace message.
@@ -39,6 +38,13 @@ type Hop struct {
 	// Trace.Size. Releases up to 0.7.0 set neither.
 	Storage string `json:"storage,omitempty"`
 	Sized   bool   `json:"sized,omitempty"`
+
+	// These say where the message may go without the trace. Releases up to 0.7.0 set none.
+	Instances []string `json:"instances,omitempty"` // see Eligible
+	StreamQ   string   `json:"streamq,omitempty"`   // of Queue
+	Selective bool     `json:"selective,omitempty"` // a selector has excluded a copy
+	// Parted says that the trace could not be given a length that takes the message's path, and was not forwarded.
+	Parted bool `json:"parted,omitempty"`
 
 	// Stalled describes the stopped and retrying channels of a transmission queue.
 	Stalled []string `json:"stalled,omitempty"`
@@ -81,7 +87,7 @@ type Trace struct {
 	// Before counts the hops before the copy that this trace follows. Budget is how many more copies may be followed.
 	Before int `json:"before,omitempty"`
 	Budget int `json:"budget,omitempty"`
-	// Size is Target.Size. Where it decides the path, blanks after the JSON make the trace message long enough.
+	// Size is Target.Size. Where it decides the path, blanks after the JSON make the trace message long enough, up to MaxSize.
 	Size int `json:"size,omitempty"`
 	// Passed lists the queue managers through which a report can return. One that is too old for that drops the list.
 	Passed []string `json:"passed,omitempty"`
@@ -119,7 +125,7 @@ func (t Trace) Encode() []byte {
 
 // Decode reads the data of a trace message.
 func Decode(b []byte) (t Trace, err error) {
-	if b = bytes.TrimRight(b, " "); len(b) > MaxSize {
+	if len(b) > MaxSize {
 		return t, fmt.Errorf("trace is longer than %d bytes", MaxSize)
 	}
 	if err := json.Unmarshal(b, &t); err != nil {
@@ -129,6 +135,6 @@ func Decode(b []byte) (t Trace, err error) {
 		return t, fmt.Errorf("unsupported trace: version %d with %d hops", t.Version, len(t.Hops))
 	}
 	t.Before, t.Budget = min(max(t.Before, 0), MaxHops), min(t.Budget, MaxBranches)
-	t.Size = min(max(t.Size, 0), maxMessage)
+	t.Size = min(max(t.Size, 0), MaxMessage)
 	return t, nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
@@ -18,6 +20,9 @@ func Gap(last route.Hop, origin string, isCopy bool) string {
 	switch {
 	case last.Error != "":
 		return fmt.Sprintf("the route ends on %s: %s", last.QMgr, last.Error)
+	case last.Parted:
+		return fmt.Sprintf("the route is not known beyond %s: a trace cannot be given the length that takes this message's path from there; "+
+			"run qmgrd explain on the next queue manager", last.QMgr)
 	case last.Forwarded:
 		text := fmt.Sprintf("no report from beyond %s: check the channel or intra-group agent that serves its queue %s, and the route back to %s",
 			last.QMgr, last.Queue, origin)
@@ -36,7 +41,11 @@ const (
 	stageRoute   = "Route"
 	stageUnknown = "Unknown"
 	stageRestart = "Restart"
+	stageRemedy  = "Remedy"
 )
+
+// maxRemedies is how many ALTER commands are shown.
+const maxRemedies = 10
 
 // walk collects what a trace says.
 type walk struct {
@@ -45,12 +54,14 @@ type walk struct {
 	sized   bool
 	seen    map[explain.RouteQueue]bool
 	unknown []string
+	weak    []string // Route.NotHigh in words
+	alters  []string
 }
 
-// Question is what the trace cannot tell of the put that it stands for.
+// Question describes the put that the trace stands for.
 type Question struct {
-	Sized, HasProperties bool
-	OtherUser            string // if the put is not by the sender of the trace
+	Sized     bool
+	OtherUser string // if the put is not by the sender of the trace
 }
 
 // Add ends an explanation with the route of its message, and with the queues on the way that are not NPMCLASS(HIGH).
@@ -58,11 +69,6 @@ func Add(result *explain.Result, q Question, trace route.Trace) {
 	result.Route = &explain.Route{Queues: []explain.RouteQueue{}, NotHigh: []explain.RouteQueue{}}
 	w := &walk{Result: result, origin: trace.Hops[0].QMgr, sized: q.Sized, seen: map[explain.RouteQueue]bool{}}
 	w.follow(trace.Hops, false, "")
-	if isPublication := trace.Hops[0].Topic != ""; isPublication && q.HasProperties {
-		w.unknown = append(w.unknown, "the trace has no properties, so it does not follow the copies that selectors would admit")
-	} else if !isPublication && len(result.Destinations) > 1 {
-		w.unknown = append(w.unknown, "the trace does not follow the copy for the STREAMQ; explain that queue too")
-	}
 	if q.OtherUser != "" {
 		w.add(stageRoute, "the trace was sent as you, so it does not show whether other queue managers admit user "+q.OtherUser)
 	}
@@ -88,9 +94,10 @@ func (w *walk) follow(hops []route.Hop, isCopy bool, subscription string) {
 			hop.Queue, hop.Class, hop.Storage = xmitq.IGQQueue, "", route.Shared
 		}
 		if w.sized && hop.Forwarded && !hop.Sized {
-			w.unknown = append(w.unknown, hop.QMgr+", or a queue manager after or before it, is too old to choose the path by size")
+			w.unknown = append(w.unknown, "a queue manager on the route is too old to choose the path by size")
 		}
 		w.addHop(hop, subscription)
+		w.addUnfollowed(hop)
 		subscription = ""
 	}
 	last := hops[len(hops)-1]
@@ -99,6 +106,26 @@ func (w *walk) follow(hops []route.Hop, isCopy bool, subscription string) {
 	}
 	if gap := Gap(last, w.origin, isCopy); gap != "" {
 		w.unknown = append(w.unknown, gap)
+	}
+}
+
+// addUnfollowed names where the message could go from a hop, although the trace did not. An older release has only the Notes.
+func (w *walk) addUnfollowed(hop route.Hop) {
+	instances := hop.Instances
+	if instances == nil {
+		instances = route.Eligible(hop.Notes)
+	}
+	if instances != nil {
+		w.unknown = append(w.unknown, fmt.Sprintf("%s shares the messages among the instances on %s, and the trace followed only one",
+			hop.QMgr, strings.Join(instances, ", ")))
+	}
+	if hop.StreamQ != "" {
+		w.unknown = append(w.unknown, fmt.Sprintf("the trace does not follow the copy for STREAMQ(%s) of %s on %s; explain that queue there",
+			hop.StreamQ, hop.Queue, hop.QMgr))
+	}
+	ofSelector := func(note string) bool { return strings.HasSuffix(note, discard.SelectorMismatch.Text()) }
+	if hop.Selective || slices.ContainsFunc(hop.Notes, ofSelector) {
+		w.unknown = append(w.unknown, "a selector on "+hop.QMgr+" rejects the trace, but may admit the message; that copy is not followed")
 	}
 }
 
@@ -131,24 +158,42 @@ func (w *walk) addHop(hop route.Hop, subscription string) {
 	w.Route.Queues = append(w.Route.Queues, q)
 	if q.Class == "NORMAL" {
 		w.Route.NotHigh = append(w.Route.NotHigh, q)
+		w.addWeak(hop)
 	}
 }
 
-func (w *walk) conclude() {
-	var names []string
-	for _, q := range w.Route.NotHigh {
-		names = append(names, q.Queue+" on "+q.QMgr)
+// addWeak notes a queue that loses nonpersistent messages.
+func (w *walk) addWeak(hop route.Hop) {
+	kind, alter := "queue", fmt.Sprintf("on %s: ALTER QLOCAL(%s) NPMCLASS(HIGH)", hop.QMgr, mqsc.QuoteString(hop.Queue))
+	switch {
+	case hop.Storage == route.Temporary:
+		kind, alter = "temporary queue", fmt.Sprintf("on %s: use a permanent queue instead of %s", hop.QMgr, hop.Queue)
+	case hop.Forwarded, hop.Parted:
+		kind, alter = "transmission queue", alter+", and restart its channel"
 	}
-	way := "on the way"
+	w.weak, w.alters = append(w.weak, fmt.Sprintf("%s %s on %s", kind, hop.Queue, hop.QMgr)), append(w.alters, alter)
+}
+
+func (w *walk) conclude() {
+	way, weak := "on the way", strings.Join(w.weak, ", ")
 	if !w.Route.Complete {
 		way = "on the known part of the way"
 	}
+	persistent := len(w.Destinations) > 0 && !slices.ContainsFunc(w.Destinations, func(d explain.Destination) bool { return !d.Persistent })
 	switch {
 	case len(w.Route.Queues) == 0:
-	case names == nil:
+	case weak == "":
 		w.add(stageRestart, "every queue "+way+" keeps nonpersistent messages at a clean restart")
+	case persistent:
+		w.add(stageRestart, "this message is persistent, so a restart does not lose it; only for nonpersistent messages does it matter "+
+			"that these queues "+way+" are not NPMCLASS(HIGH): "+weak)
 	default:
-		w.add(stageRestart, "a restart loses a nonpersistent message on these queues "+way+", which are not NPMCLASS(HIGH): "+
-			strings.Join(names, ", "))
+		w.add(stageRestart, "a restart loses a nonpersistent message on these queues "+way+", which are not NPMCLASS(HIGH): "+weak)
+		for _, alter := range w.alters[:min(len(w.alters), maxRemedies)] {
+			w.add(stageRemedy, alter)
+		}
+		if more := len(w.alters) - maxRemedies; more > 0 {
+			w.add(stageRemedy, fmt.Sprintf("do the same for the other %d", more))
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -53,6 +54,7 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 	var puts []trace.Event
 	remote := 0
 	for _, e := range run.Events {
+		hop.Selective = hop.Selective || e.Cause == discard.SelectorMismatch
 		switch {
 		case e.Op == trace.Put || e.Op == trace.DeadLetter:
 			if puts = append(puts, e); e.Op == trace.Put && e.Destination != "" {
@@ -73,6 +75,8 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 		switch {
 		case e.Op == trace.DeadLetter:
 			first.Error = "the copy would be dead-lettered with reason " + e.Reason
+		case e.Destination == "" && s.exceeds(t.Size, e.Queue):
+			first.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 		case e.Destination == "":
 		case remote > t.Budget:
 			first.Error = "the route has too many branches, or has passed an older queue manager"
@@ -89,6 +93,9 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 			copy(branch.md.MsgID[:], digest[:])
 			c.ID = hex.EncodeToString(branch.md.MsgID[:])
 			first = branch.run(s.destinationOf(&e).Descriptor(), next, route.Hop{})
+			if named, exists := s.namedBy(e.Subscription); exists { // the dry run has already chosen an instance
+				first.Instances = s.instancesOf(*named.Descriptor())
+			}
 		}
 		c.Hops = []route.Hop{first}
 		hop.Copies = append(hop.Copies, c)
@@ -99,15 +106,22 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 // destinationOf returns the name by which a copy goes to another queue manager. A subscription's own name for it comes first,
 // because that may be a remote queue definition with an XMITQ.
 func (s *step) destinationOf(e *trace.Event) mover.Destination {
-	if o := s.m.Lookup(qmgr.ClassSub, e.Subscription); o != nil {
-		if d := o.Def(); d != nil {
-			named := mover.Destination{Queue: d.Get("DEST"), QMgr: strings.TrimSpace(d.Get("DESTQMGR"))}
-			if target := s.m.TraceName(named.QMgr, named.Queue); target.QName == e.Destination && target.QMgrName == e.DestinationQMgr {
-				return named
-			}
+	if named, exists := s.namedBy(e.Subscription); exists {
+		if target := s.m.TraceName(named.QMgr, named.Queue); target.QName == e.Destination && target.QMgrName == e.DestinationQMgr {
+			return named
 		}
 	}
 	return mover.Destination{Queue: e.Destination, QMgr: e.DestinationQMgr}
+}
+
+// namedBy returns the DEST and DESTQMGR of a subscription.
+func (s *step) namedBy(subscription string) (named mover.Destination, exists bool) {
+	if o := s.m.Lookup(qmgr.ClassSub, subscription); o != nil {
+		if d := o.Def(); d != nil {
+			return mover.Destination{Queue: d.Get("DEST"), QMgr: strings.TrimSpace(d.Get("DESTQMGR"))}, true
+		}
+	}
+	return named, false
 }
 
 func receiverOf(e *trace.Event) string {

@@ -2,18 +2,18 @@
 package tracer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
-	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // AdministratorOrigin is the ApplOriginData of the trace messages of dspmqrte. Only those learn of subscriptions: any application
@@ -28,7 +28,8 @@ type step struct {
 	options       int32
 	alternateUser string
 	md            mqi.MD
-	added         int // the bytes that a publication's copy has beyond its body and transmission header
+	added         int  // the bytes that a publication's copy has beyond its body and transmission header
+	padding       *int // the bytes of maxPadding that are left for all copies
 }
 
 // Step completes hop with what the queue or topic resolves to, and adds it to the trace. It forwards the trace if the queue
@@ -37,7 +38,7 @@ func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, option
 	if t.Returning() {
 		return t
 	}
-	s := &step{ctx, m, c, options, od.AlternateUserID, md, 0}
+	s := &step{ctx, m, c, options, od.AlternateUserID, md, 0, new(maxPadding)}
 	if od.ObjectType == mqi.MQOT_TOPIC { // an open would create the topic
 		hop.QMgr = m.Name()
 		return t.With(s.publish(od, t, hop))
@@ -47,6 +48,7 @@ func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, option
 
 func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	hop.QMgr, hop.Queue, od.AlternateUserID = s.m.Name(), od.ObjectName, s.alternateUser
+	named := *od
 	h, err := s.c.Open(s.ctx, od, s.options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
 	if why := mover.Reason(err); why != 0 {
 		hop.Error = describe(why)
@@ -55,12 +57,16 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	defer s.c.Close(s.ctx, h, mqi.MQCO_NONE)
 	hop.Queue = cmp.Or(od.ResolvedQName, hop.Queue)
 	showsCopies := s.md.ApplOriginData == AdministratorOrigin
-	switch defs := s.m.Definitions(hop.Queue, objdef.ClassQueue); {
+	defs := s.m.Definitions(hop.Queue, objdef.ClassQueue)
+	if showsCopies && len(defs) > 0 && defs[0].Kind == "QLOCAL" {
+		hop.Instances, hop.StreamQ = s.instancesOf(named), strings.TrimSpace(defs[0].Get("STREAMQ"))
+	}
+	switch {
 	case showsCopies && len(defs) > 0 && defs[0].Get("TARGTYPE") == "TOPIC":
 		return s.publish(od, t, hop)
 	case len(defs) > 0 && defs[0].Get("PUT") == "DISABLED":
 		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
-	case t.Size > 0 && od.UnknownDestCount == 0 && len(defs) > 0 && t.Size > int(defs[0].Int("MAXMSGL")):
+	case od.UnknownDestCount == 0 && s.exceeds(t.Size, hop.Queue):
 		hop.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
 		hop.Error = "it has gets disabled, or is at least half full"
@@ -88,25 +94,29 @@ func (s *step) forward(h qmgr.Handle, od *mqi.OD, t route.Trace, hop route.Hop) 
 	t.Passed = append(slices.Clip(t.Passed), s.m.Name())
 	hop.Forwarded, hop.Sized = true, t.Size > 0
 	hop.Class, hop.Storage = s.classOf(hop.Queue)
-	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, s.padded(t.With(hop), od))); why != 0 {
+	data, ok := s.padded(t.With(hop), od)
+	if !ok {
+		hop.Forwarded, hop.Parted = false, true
+		return hop
+	}
+	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, data)); why != 0 {
 		hop.Forwarded, hop.Error = false, describe(why)
 	}
 	hop.Queue = cmp.Or(pmo.ResolvedQName, hop.Queue) // intra-group queuing is chosen only now
 	return hop
 }
 
-// padded encodes a trace. If its Size is too much for intra-group queuing, so is the result.
-func (s *step) padded(t route.Trace, od *mqi.OD) []byte {
-	data, group, shared := t.Encode(), s.m.Group(), s.m.Definitions(xmitq.IGQQueue, objdef.ClassQueue)
-	if t.Size == 0 || s.md.ApplOriginData != AdministratorOrigin || group == nil || len(shared) == 0 {
-		return data
-	}
-	fits := int(shared[0].Int("MAXMSGL")) - mqi.MQXQH_CURRENT_LENGTH
-	to := s.m.TraceName(od.ObjectQMgrName, od.ObjectName).QMgrName // blank if a cluster chooses
-	if leavesGroup := to != "" && to != s.m.Name() && !slices.Contains(group.Peers(), to); leavesGroup || t.Size+s.added <= fits {
-		return data
-	}
-	return append(data, bytes.Repeat([]byte(" "), max(fits+1-len(data), 0))...)
+// instancesOf returns the instances of a cluster queue that take turns. It uses no turn.
+func (s *step) instancesOf(od mqi.OD) []string {
+	var run qmgr.DryRun
+	_ = run.Put(s.ctx, s.m, auth.System(s.c.Identity().User), &od, new(mqi.DefaultMD()), nil) // the trace's own put reports errors
+	return route.Eligible(run.Routing)
+}
+
+// exceeds reports whether a message is too long for a local queue.
+func (s *step) exceeds(size int, queue string) bool {
+	defs := s.m.Definitions(queue, objdef.ClassQueue)
+	return size > 0 && len(defs) > 0 && size > int(defs[0].Int("MAXMSGL"))
 }
 
 // classOf returns the NPMCLASS of a local queue, and its Hop.Storage. A shared queue keeps nonpersistent messages whatever its

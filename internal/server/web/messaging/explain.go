@@ -14,9 +14,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// maxExplainedSize is more than any MAXMSGL allows.
-const maxExplainedSize = 128 << 20
-
 // The seconds to wait for the reports of a trace.
 const (
 	defaultRouteWait = "10"
@@ -32,7 +29,7 @@ func (s *Service) serveExplanation(w http.ResponseWriter, r *http.Request) error
 		return exchange.Refuse("MQWB9104E", "name either a queue or a topic string")
 	}
 	md, mdErr := putDescriptor(q)
-	size, sizeErr := exchange.ParseInt("size", cmp.Or(q.Get("size"), "0"), 0, maxExplainedSize)
+	size, sizeErr := exchange.ParseInt("size", cmp.Or(q.Get("size"), "0"), 0, route.MaxMessage)
 	wait, waitErr := exchange.ParseInt("wait", cmp.Or(q.Get("wait"), defaultRouteWait), 1, maxRouteWait)
 	if err := cmp.Or(mdErr, sizeErr, waitErr); err != nil {
 		return err
@@ -62,7 +59,7 @@ func (s *Service) serveExplanation(w http.ResponseWriter, r *http.Request) error
 		if err != nil {
 			return err
 		}
-		routeview.Add(result, routeview.Question{Sized: length > 0, HasProperties: len(props) > 0, OtherUser: q.Get("user")}, trace)
+		routeview.Add(result, routeview.Question{Sized: length > 0, OtherUser: q.Get("user")}, trace)
 	}
 	exchange.WriteJSON(w, http.StatusOK, result)
 	return nil
