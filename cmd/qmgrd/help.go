@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // How many sections follow the help of a command or the meaning of a code, and how many a search lists.
@@ -46,7 +47,7 @@ func helpCommand(e *cli.Env) *cobra.Command {
 			}
 			text := helpText(e, c.Root(), words)
 			if text == "" {
-				fmt.Fprintf(e.Stderr, "Unknown help topic '%s': no command, page or section matches. qmgrd help index lists the pages.\n",
+				fmt.Fprintf(e.Stderr, "Unknown help topic '%s'.\nNo command, page or section matches. qmgrd help index lists the pages.\n",
 					textfile.Escape(strings.Join(words, " ")))
 			}
 			return e.Page(text)
@@ -68,21 +69,30 @@ func helpText(e *cli.Env, root *cobra.Command, words []string) string {
 	} else if results.Total > 0 {
 		parts = append(parts, results.Text(e.Columns(), searchHits))
 	}
+	if parent, _, err := root.Find(words); parts == nil && err == nil && parent != root {
+		return usageOf(e, parent)
+	}
 	return strings.Join(parts, "\n")
+}
+
+// usageOf returns what --help prints, fitted to the terminal.
+func usageOf(e *cli.Env, c *cobra.Command) string {
+	var text strings.Builder
+	defer c.SetOut(c.OutOrStdout())
+	c.SetOut(&text)
+	c.InitDefaultHelpFlag()
+	new(cobra.Command).HelpFunc()(c, nil) // the default
+	return textwrap.Help(text.String(), e.Columns())
 }
 
 // commandHelp returns the help of a command or an MQ program, or "".
 func commandHelp(e *cli.Env, root *cobra.Command, words []string) string {
-	var text strings.Builder
 	if c, rest, err := root.Find(words); err == nil && c != root && (len(rest) == 0 || !c.HasSubCommands()) {
-		c.InitDefaultHelpFlag()
-		c.SetOut(&text)
-		_ = c.Help() // it reports its own errors
-		return text.String()
+		return usageOf(e, c)
 	}
 	for _, program := range e.Programs {
 		if program.Name == words[0] {
-			return program.HelpText()
+			return textwrap.Help(program.HelpText(), e.Columns())
 		}
 	}
 	return ""

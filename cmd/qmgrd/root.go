@@ -96,6 +96,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 	)
 	c.AddCommand(linksCommand(e), setupMQMCommand(e), control.VersionCommand(e))
 	c.SetHelpCommand(helpCommand(e))
+	c.SetHelpFunc(func(c *cobra.Command, _ []string) { _ = e.Page(usageOf(e, c)) }) // a reader may have gone
 	addCompletion(c)
 	return c
 }

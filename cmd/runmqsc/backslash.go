@@ -18,6 +18,7 @@ import (
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
@@ -155,7 +156,7 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 		err = fmt.Errorf(`\%s is not valid; \? lists the shell's commands`, line)
 	}
 	if err != nil {
-		fmt.Fprintf(s.err, "runmqsc: %v\n", err)
+		fmt.Fprint(s.err, textwrap.Each("runmqsc: "+err.Error(), s.width()))
 		return total.Add(mqsc.Result{Commands: 1, SyntaxErrors: 1, Ended: total.Ended})
 	}
 	return total

@@ -84,8 +84,7 @@ func (s *session) explain(ctx context.Context, arg string) error {
 		return fmt.Errorf(`\explain: %w`, err)
 	}
 	for _, step := range result.Steps {
-		stage := fmt.Sprintf("%-10s ", step.Stage)
-		fmt.Fprint(s.out, textwrap.Text(stage, strings.Repeat(" ", len(stage)), cellText(step.Text), s.width()))
+		fmt.Fprint(s.out, textwrap.Step(step.Stage, cellText(step.Text), s.width()))
 	}
 	return nil
 }

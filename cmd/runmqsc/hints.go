@@ -1,13 +1,17 @@
 package main
 
-// Hints after a command that has failed because of how a name is written.
+// Hints after a command that has not found its object.
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -35,7 +39,27 @@ func (s *session) hintName(command string) {
 		other = s.otherCase(object, name)
 	}
 	if other != "" {
-		fmt.Fprintf(s.err, "Did you mean %s? %s\n", spell(other, needsQuotes(strings.TrimSuffix(other, "*"))), why)
+		fmt.Fprint(s.err, textwrap.Each("Did you mean "+spell(other, needsQuotes(strings.TrimSuffix(other, "*")))+"? "+why, s.width()))
+	}
+}
+
+// hintListener follows a DISPLAY LSSTATUS at a terminal that has found nothing. It names the port of qmgrd start --listen.
+func (s *session) hintListener(ctx context.Context, command string) {
+	d, isLocal := s.door.(*door)
+	if !isLocal || d.target != "" || s.screen() == nil || !isDisplay(command) || !strings.Contains(strings.ToUpper(command), "LSSTATUS") {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, manualWait)
+	defer cancel()
+	var status struct {
+		Listeners []struct{ Name, Address string }
+	}
+	_ = d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/status"}, &status) // it is only a hint
+	for _, l := range status.Listeners {
+		if l.Name == "--listen" {
+			fmt.Fprint(s.err, textwrap.Each("The queue manager listens on "+cellText(l.Address)+
+				", because of qmgrd start --listen. That is not a LISTENER object; qmgrd status shows it.", s.width()))
+		}
 	}
 }
 

@@ -92,6 +92,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			}
 			if total.Failed > failed && len(ended) == 1 && !s.unanswered {
 				s.hintName(last)
+				s.hintListener(ctx, last)
 			}
 			if isDisplay(last) {
 				s.lastDisplay = last

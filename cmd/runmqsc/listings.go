@@ -32,7 +32,7 @@ type lookup struct {
 
 var listings = map[string]listing{
 	"dq": {"QUEUE", "CURDEPTH MAXDEPTH IPPROCS OPPROCS USAGE DEFPSIST NPMCLASS TARGET RNAME RQMNAME DESCR",
-		"queue type curdepth maxdepth ipprocs opprocs", "npmclass defpsist usage target rname rqmname descr", nil},
+		"queue type curdepth maxdepth ipprocs opprocs target rname rqmname", "npmclass defpsist usage descr", nil},
 	"dc": {"CHANNEL", "CHLTYPE XMITQ CONNAME MCAUSER SSLCIPH DESCR", "channel chltype status msgs xmitq conname", "mcauser sslciph descr",
 		[]lookup{{"CHSTATUS(%s) STATUS MSGS", "channel", "channel", map[string]any{"status": "INACTIVE"}}}},
 	"ds": {"SUB", "TOPICSTR DEST DESTQMGR DURABLE SUBTYPE SELECTOR", "sub topicstr durable nummsgs curdepth", "dest destqmgr subtype selector",
@@ -40,34 +40,51 @@ var listings = map[string]listing{
 	"df": {"FLSTATUS", "ALL", "flow status msgsin msgsout backouts exceptions", "threads lasterr", nil},
 }
 
-// list prints a listing. Without a pattern, it leaves out the SYSTEM objects.
+// list prints a listing. Without a pattern, it leaves out the SYSTEM objects. One without quotes matches as typed and in upper case.
 func (s *session) list(ctx context.Context, name, arg string) error {
 	name, more := strings.CutSuffix(name, "+")
-	l, pattern := listings[name], strings.ToUpper(cmp.Or(arg, "*"))
+	l, patterns := listings[name], slices.Compact([]string{cmp.Or(arg, "*"), strings.ToUpper(cmp.Or(arg, "*"))})
 	if quoted := len(arg) > 2 && arg[0] == '\'' && arg[len(arg)-1] == '\''; quoted {
-		pattern = strings.ReplaceAll(arg[1:len(arg)-1], "''", "'")
+		patterns = []string{strings.ReplaceAll(arg[1:len(arg)-1], "''", "'")}
 	} else if strings.ContainsAny(arg, " '") {
 		return fmt.Errorf(`\%s takes one name, which may end with *`, name)
 	}
 	if d, isLocal := s.door.(*door); !isLocal || d.target != "" {
 		return fmt.Errorf(`\%s needs a local queue manager`, name)
 	}
-	pattern = spell(pattern, pattern != "*")
+	var rows, proxies []map[string]any
+	for _, pattern := range patterns {
+		pattern = spell(pattern, pattern != "*")
+		found, err := s.listedRows(ctx, l, pattern)
+		if rows = append(rows, found...); err == nil && l.object == "SUB" {
+			found, err = s.displayRows(ctx, "SUB("+pattern+") SUBTYPE(PROXY)")
+			proxies = append(proxies, found...)
+		}
+		if err != nil {
+			return fmt.Errorf(`\%s: %w`, name, err)
+		}
+	}
+	keys := strings.Fields(l.columns)
+	if more {
+		keys = append(keys, strings.Fields(l.more)...)
+	}
+	lines := listingLines(name, keys, rows, arg == "", s.width())
+	if len(proxies) > 0 {
+		lines = append(lines, counted(len(proxies), "proxy subscription")+" hidden; DISPLAY SUB(*) SUBTYPE(PROXY) shows them")
+	}
+	_, err := fmt.Fprintln(s.out, strings.Join(lines, "\n"))
+	return err
+}
+
+// listedRows returns the objects of a listing that match a pattern, with their joined attributes.
+func (s *session) listedRows(ctx context.Context, l listing, pattern string) ([]map[string]any, error) {
 	rows, err := s.displayRows(ctx, fmt.Sprintf("%s(%s) %s", l.object, pattern, l.attributes))
 	for i := 0; i < len(l.joins) && err == nil && len(rows) > 0; i++ {
 		var others []map[string]any
 		others, err = s.displayRows(ctx, strings.Replace(l.joins[i].command, "%s", pattern, 1))
 		l.joins[i].apply(rows, others, s.qmgr)
 	}
-	if err != nil {
-		return fmt.Errorf(`\%s: %w`, name, err)
-	}
-	keys := strings.Fields(l.columns)
-	if more {
-		keys = append(keys, strings.Fields(l.more)...)
-	}
-	_, err = fmt.Fprintln(s.out, strings.Join(listingLines(keys, rows, arg == "", s.width()), "\n"))
-	return err
+	return rows, err
 }
 
 // apply changes no attribute that a row has. Of several rows with one key, such as a channel's instances, it adds up MSGS.
@@ -102,7 +119,7 @@ func wholeNumber(value any) (n int64) {
 	return n
 }
 
-func listingLines(keys []string, objects []map[string]any, hideSystem bool, width int) []string {
+func listingLines(command string, keys []string, objects []map[string]any, hideSystem bool, width int) []string {
 	var rows []map[string]string
 	for _, object := range objects {
 		row := map[string]string{}
@@ -121,14 +138,22 @@ func listingLines(keys []string, objects []map[string]any, hideSystem bool, widt
 	if omitted > 0 && len(rows) == 1 {
 		lines, omitted = layOutOne(keys, rows[0]), 0
 	}
+	var notes []string
 	footer := fmt.Sprintf("Rows: %d", len(rows))
 	if hidden := len(objects) - len(rows); hidden > 0 {
-		footer += fmt.Sprintf(", SYSTEM objects that * adds: %d", hidden)
+		notes = append(notes, fmt.Sprintf(`%s hidden; \%s * shows them`, counted(hidden, "SYSTEM object"), command))
 	}
 	if omitted > 0 {
 		footer += fmt.Sprintf(", columns that do not fit: %d", omitted)
 	}
-	return append(lines, footer)
+	return slices.Concat(lines, []string{footer}, notes)
+}
+
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
 }
 
 // nothingFound are the reasons of a DISPLAY that matches nothing.

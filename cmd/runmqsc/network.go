@@ -27,6 +27,6 @@ func (s *session) network(ctx context.Context, seconds string) error {
 	if err := d.fetch(ctx, request, &view); err != nil {
 		return fmt.Errorf(`\network: %w`, err)
 	}
-	_, err := fmt.Fprint(s.out, view.Wrapped(s.width()))
+	_, err := fmt.Fprint(s.out, view.Text(s.width()))
 	return err
 }

@@ -13,7 +13,7 @@ func TestNetworkIsDrawnAsByTheCommand(t *testing.T) {
 	var out strings.Builder
 	s.out, s.err = &out, &out
 	s.backslash(t.Context(), &fakeTerminal{}, "network", mqsc.Result{})
-	if got := out.String(); got != n.Network().Text() || !strings.Contains(got, "TO.FAR is INACTIVE, and is not triggered") {
+	if got := out.String(); got != n.Network().Text(0) || !strings.Contains(got, "TO.FAR is INACTIVE, and is not triggered") {
 		t.Error(got)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // maxDrawn is the most topics of a branch that is also drawn.
@@ -67,7 +68,7 @@ func (s *session) tree(ctx context.Context, arg string) error {
 		arg = strings.NewReplacer("''", "'", "'", "").Replace(inner)
 	}
 	var topic *string
-	query := url.Values{"text": {"yes"}, "limit": {"20"}}
+	query := url.Values{"text": {"yes"}, "limit": {"20"}, "columns": {strconv.Itoa(s.width())}}
 	if arg != "" && arg != "#" {
 		arg = strings.TrimSuffix(arg, "/#")
 		topic = &arg
@@ -89,8 +90,8 @@ func (s *session) tree(ctx context.Context, arg string) error {
 	level, err := d.topicLevel(ctx, topic)
 	if err == nil {
 		fmt.Fprintln(s.out)
-		drawing := treeDrawing{door: d, out: s.out}
-		drawing.line("", cmp.Or(arg, "(root)"), level.Self)
+		drawing := treeDrawing{door: d, out: s.out, columns: s.width()}
+		drawing.line("", "", cmp.Or(arg, "(root)"), level.Self)
 		err = drawing.children(ctx, level, "")
 	}
 	if err != nil {
@@ -100,12 +101,13 @@ func (s *session) tree(ctx context.Context, arg string) error {
 }
 
 type treeDrawing struct {
-	door  *door
-	out   io.Writer
-	drawn int
+	door    *door
+	out     io.Writer
+	drawn   int
+	columns int
 }
 
-func (t *treeDrawing) line(branch, name string, u topicUsage) {
+func (t *treeDrawing) line(branch, below, name string, u topicUsage) {
 	t.drawn++
 	note := ""
 	if len(u.KeptBy) > 0 {
@@ -113,7 +115,10 @@ func (t *treeDrawing) line(branch, name string, u topicUsage) {
 	} else if u.Removal != "" {
 		note = "unused, " + u.Removal
 	}
-	fmt.Fprintln(t.out, branch+cellText(name+"  "+note))
+	if u.Children > 0 {
+		below += "│"
+	}
+	fmt.Fprint(t.out, textwrap.Text(branch, below+"   ", cellText(name+"  "+note), t.columns))
 }
 
 func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent string) error {
@@ -126,7 +131,7 @@ func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent str
 		if left--; left == 0 {
 			branch, below = "└─ ", "   "
 		}
-		t.line(indent+branch, cmp.Or(child.Topic[strings.LastIndexByte(child.Topic, '/')+1:], "''"), child)
+		t.line(indent+branch, indent+below, cmp.Or(child.Topic[strings.LastIndexByte(child.Topic, '/')+1:], "''"), child)
 		if child.Children == 0 {
 			continue
 		}

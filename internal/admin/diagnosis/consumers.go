@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -68,10 +70,13 @@ func idleConsumers(consumers []qmgr.Consumer) discard.Reason {
 }
 
 // describeConsumers says what each consumer waits for. Only an administrator sees selectors and identifiers.
-func describeConsumers(consumers []qmgr.Consumer, admin bool) string {
+func describeConsumers(m *qmgr.Manager, consumers []qmgr.Consumer, admin bool) string {
 	var texts []string
 	for _, c := range consumers {
 		text := cmp.Or(c.Application, unnamed)
+		if c.Address == "" && isFlow(m, c.Application) {
+			text = "flow " + text
+		}
 		if admin && c.Address != "" {
 			text += " at " + c.Address
 		}
@@ -95,6 +100,14 @@ func describeConsumers(consumers []qmgr.Consumer, admin bool) string {
 		texts = append(texts, text)
 	}
 	return Some(texts)
+}
+
+// isFlow reports whether an application's name is that of a message flow, which is cut to fit.
+func isFlow(m *qmgr.Manager, application string) bool {
+	if len(application) == mqi.MQ_PUT_APPL_NAME_LENGTH {
+		return len(m.Definitions(application+"*", graph.ClassFlow)) > 0
+	}
+	return m.Lookup(graph.ClassFlow, application) != nil
 }
 
 // whyUnread says why a queue has no consumer. more is the number of messages that are about to be put.
@@ -173,7 +186,7 @@ func (e *Examiner) Outlook(name string) string {
 	case backouts != nil:
 		return describeBackouts(m, d, backouts)
 	case q.Use().Depth > 0 && idleConsumers(consumers) == discard.ConsumerBuffer:
-		return because(discard.ConsumerBuffer, describeConsumers(consumers, true))
+		return because(discard.ConsumerBuffer, describeConsumers(m, consumers, true))
 	case ConsumingMembers(m, d) > 0:
 		return ""
 	case d.Get("USAGE") == "XMITQ":
@@ -181,5 +194,5 @@ func (e *Examiner) Outlook(name string) string {
 	case len(consumers) == 0:
 		return whyUnread(m, q, d, 1)
 	}
-	return "its consumers are " + describeConsumers(consumers, true)
+	return "its consumers are " + describeConsumers(m, consumers, true)
 }

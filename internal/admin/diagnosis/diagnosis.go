@@ -61,7 +61,7 @@ type Channel struct{ Name, Status, LastError string }
 // identifiers and the rules that refused a user.
 func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 	m := e.Manager
-	stoppedReaders, ofChannels := sync.OnceValue(e.stoppedReaders), ofChannels(channels)
+	stoppedReaders, ofChannels := sync.OnceValue(e.stoppedReaders), e.withNextRetry(ofChannels(channels))
 	causes := e.newCauses(channels, ofChannels, stoppedReaders)
 	return causes.attribute(slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels, OfMode(m),
 		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin, stoppedReaders), e.ofQueues(admin, causes), e.ofIdleTransmissionQueues(),

@@ -23,6 +23,7 @@ type Source interface{ Findings(admin bool) []Finding }
 type Channels interface {
 	// ChannelStatus returns a channel's STATUS, and its last error until it recovers.
 	ChannelStatus(name string) (status string, lastError error)
+	NextRetry(name string) time.Time
 	PartnerOf(name string) (manager, connName string)
 	SendersTo(queue, manager string) []string
 	MaxLength(name string) (limit int, agreed bool)

@@ -54,17 +54,32 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		} else if t.Reason == discard.PartnerRefused {
 			call = "the channel from " + t.Application
 		}
-		if t.Detail == "" && listed[f.Problem] <= maxPerProblem { // the detail could take a search of all queues
-			t.Detail = NameDetail(m, t.Reason, "", t.Object)
-		}
 		why := because(t.Reason, t.Detail)
-		if isLateReply(t) {
+		switch {
+		case isLateReply(t):
 			why = "a reply came after dspmqrte, runmqsc or qmgrd network had stopped waiting; nothing needs to be defined"
+		case t.Detail == "" && listed[f.Problem] <= maxPerProblem: // the detail could take a search of all queues
+			why = whyRefused(m, t)
 		}
 		f.Cause = fmt.Sprintf("%s got %s, count %d, last %s: %s", call, mqi.RC(t.Code).Name(), t.Count, ago(m, t.Last), why)
 		list = append(list, f)
 	}
 	return list
+}
+
+// whyRefused explains a refusal from the present definitions.
+func whyRefused(m *qmgr.Manager, t discard.Tally) string {
+	if isRepaired(m, t) {
+		return "queue " + t.Object + " exists now, and no longer gives this reason"
+	}
+	why := because(t.Reason, NameDetail(m, t.Reason, "", t.Object))
+	if t.Reason != discard.UnknownObject {
+		return why
+	}
+	if command := howToDefine(m, t.Object); command != "" {
+		why += "; " + command
+	}
+	return why
 }
 
 // isLateReply reports whether a refusal concerns the temporary queue of a tool that has stopped waiting.

@@ -2,11 +2,15 @@ package diagnosis
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -30,7 +34,7 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 		if o := m.Lookup(qmgr.ClassQueue, target.QName); o != nil && o.Queue != nil && target.Last != nil {
 			sharing := map[bool]string{true: "NOSHARE", false: "SHARE"}[target.Last.Get("SHARE") == "NO"]
 			return fmt.Sprintf("the queue has %s and DEFSOPT(%s), and is open for %s", sharing, target.Last.Get("DEFSOPT"),
-				cmp.Or(describeConsumers(o.Queue.Consumers(), true), "no consumer now"))
+				cmp.Or(describeConsumers(m, o.Queue.Consumers(), true), "no consumer now"))
 		}
 	case discard.GetDisabled, discard.PutDisabled:
 		keyword := map[discard.Reason]string{discard.GetDisabled: "GET", discard.PutDisabled: "PUT"}[reason]
@@ -43,15 +47,61 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 	return ""
 }
 
-func whyUnknown(m *qmgr.Manager, queue string) string {
-	var others []string
+// inOtherCase returns a queue whose name differs only in case, or "".
+func inOtherCase(m *qmgr.Manager, queue string) (other string) {
 	for _, o := range m.Catalog().AppendMatching(nil, qmgr.ClassQueue, "") {
-		if o.Name != queue && strings.EqualFold(o.Name, queue) {
-			others = append(others, o.Name)
+		if o.Name != queue && strings.EqualFold(o.Name, queue) && (other == "" || o.Name < other) {
+			other = o.Name
 		}
 	}
-	if others != nil {
-		return ", but there is a queue " + slices.Min(others)
+	return other
+}
+
+// howToDefine gives the command after which a missing queue can be opened. It returns "" if a definition would be a mistake.
+func howToDefine(m *qmgr.Manager, queue string) string {
+	if target := m.TraceName("", queue); target.Named != nil || !target.Unknown || strings.HasPrefix(queue, "AMQ.") {
+		return ""
+	}
+	other := QueueDef(m, inOtherCase(m, queue))
+	switch {
+	case other == nil && !IsInCluster(m):
+		return "to create a queue: DEFINE QLOCAL(" + mqsc.QuoteString(queue) + ")"
+	case other == nil, other.Kind == "QMODEL":
+		return ""
+	}
+	definition := "TARGET(" + mqsc.QuoteString(other.Name) + ")"
+	if other.Kind == "QALIAS" { // an alias cannot lead to another
+		definition = "LIKE(" + mqsc.QuoteString(other.Name) + ")"
+	}
+	return fmt.Sprintf("to accept this spelling too: DEFINE QALIAS(%s) %s, which needs its own authority records",
+		mqsc.QuoteString(queue), definition)
+}
+
+// isRepaired reports whether the present definitions no longer explain a refusal of a queue's name.
+func isRepaired(m *qmgr.Manager, t discard.Tally) bool {
+	named := m.TraceName("", t.Object).Named
+	switch t.Reason {
+	case discard.UnknownObject, discard.UnknownAliasTarget:
+	case discard.UnknownRemoteQMgr, discard.UnknownXmitQ, discard.NotXmitQ:
+		if named != nil && named.Kind != "QREMOTE" { // the caller has named another queue manager
+			return false
+		}
+	default:
+		return false
+	}
+	if named == nil || named.Kind == "QMODEL" {
+		return named != nil
+	}
+	var run qmgr.DryRun
+	od := mqi.DefaultOD()
+	od.ObjectName = t.Object
+	_, rc := mqi.Reason(run.Put(context.Background(), m, auth.System(""), &od, new(mqi.DefaultMD()), nil))
+	return rc != mqi.RC(t.Code)
+}
+
+func whyUnknown(m *qmgr.Manager, queue string) string {
+	if other := inOtherCase(m, queue); other != "" {
+		return ", but there is a queue " + other
 	}
 	if strings.HasPrefix(queue, "AMQ.") {
 		return ", probably a temporary queue, which is deleted when its creator closes it"

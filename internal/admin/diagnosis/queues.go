@@ -134,9 +134,9 @@ func (e *Examiner) whyMessagesStay(queue *qmgr.Queue, q *qmgr.QueueMetrics, cons
 	case q.Uncommitted > 0 && backlog(q) <= 0:
 		return fmt.Sprintf("%d puts and gets are uncommitted", q.Uncommitted)
 	case idle != discard.None:
-		return because(idle, describeConsumers(queue.Consumers(), admin))
+		return because(idle, describeConsumers(e.Manager, queue.Consumers(), admin))
 	case q.In > 0:
-		return "its consumers are slow, or select other messages: " + describeConsumers(queue.Consumers(), admin)
+		return "its consumers are slow, or select other messages: " + describeConsumers(e.Manager, queue.Consumers(), admin)
 	case consumed:
 		return "its consumers are slow, or select other messages"
 	}

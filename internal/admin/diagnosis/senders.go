@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -13,7 +14,8 @@ import (
 const clusterTransmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
 
 // NextHop says which queue manager a transmission queue's running channel has reached, or returns "".
-func (e *Examiner) NextHop(queue, destination string) string {
+// followed says that the caller shows the rest of the route.
+func (e *Examiner) NextHop(queue, destination string, followed bool) string {
 	if destination == "" {
 		return ""
 	}
@@ -28,11 +30,28 @@ func (e *Examiner) NextHop(queue, destination string) string {
 	case "":
 		return ""
 	case destination:
-		return fmt.Sprintf("channel %s is connected to %s at %s; qmgrd explain there shows the rest", name, partner, address)
+		text := fmt.Sprintf("channel %s is connected to %s at %s", name, partner, address)
+		if !followed {
+			text += "; qmgrd explain there shows the rest"
+		}
+		return text
 	default:
 		return fmt.Sprintf("channel %s is connected to %s at %s, not to %s, so %[2]s must forward the message or have an alias of "+
 			"that name", name, partner, address, destination)
 	}
+}
+
+// withNextRetry adds to the findings of retrying channels when they try again.
+func (e *Examiner) withNextRetry(list []Finding) []Finding {
+	for i, f := range list {
+		if f.Problem != retrying || e.Channels == nil {
+			continue
+		}
+		if wait := e.Channels.NextRetry(f.Name).Sub(e.Manager.Clock().Now()); wait >= time.Second {
+			list[i].Cause = fmt.Sprintf("%s; the next retry is in %v", strings.TrimSuffix(f.Cause, "."), wait.Truncate(time.Second))
+		}
+	}
+	return list
 }
 
 // ChannelError words the error of a message channel, with its remedy.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
@@ -25,8 +26,8 @@ type Fact struct {
 	Text  string `json:"text"`
 }
 
-// Code explains a reason code, given by its number or name, or an AMQ identifier with or without its last letter. It returns nil
-// for anything else.
+// Code explains a reason code, given by its decimal or hexadecimal number or its name, or an AMQ identifier with or without its
+// last letter. It returns nil for anything else.
 func (m *Manual) Code(word string) *Code {
 	word = strings.ToUpper(word)
 	if strings.HasPrefix(word, "AMQ") {
@@ -34,7 +35,11 @@ func (m *Manual) Code(word string) *Code {
 	}
 	number, named := mqi.ReasonNumber(word)
 	if !named {
-		n, err := strconv.ParseInt(word, 10, 32)
+		digits, base := word, 10
+		if hex, isHex := strings.CutPrefix(word, "0X"); isHex {
+			digits, base = hex, 16
+		}
+		n, err := strconv.ParseInt(digits, base, 32)
 		if number = int32(n); err != nil {
 			return nil
 		}
@@ -44,8 +49,21 @@ func (m *Manual) Code(word string) *Code {
 		return nil
 	}
 	c := &Code{Title: fmt.Sprint(number, " ", strings.Join(names, ", ")), word: fmt.Sprint(number)}
-	c.Facts = m.factsOf(c.word, "reference/reasons#a-call-fails")
+	c.Facts = append(m.factsOf(c.word, "reference/reasons#a-call-fails"), toolsFor(number)...)
 	return c
+}
+
+// toolsFor says where an administrator finds the cause of a refusal.
+func toolsFor(reason int32) (facts []Fact) {
+	if discard.OfCode(reason) != discard.CallFailed {
+		facts = append(facts, Fact{"To see why", "qmgrd top QM shows recent refusals; " +
+			"qmgrd explain QM QUEUE --user USER says why a put fails"})
+	}
+	if mqi.RC(reason) == mqi.MQRC_NOT_AUTHORIZED {
+		facts = append(facts, Fact{"Log", "QM/errors/AMQERR01.LOG in the data directory " +
+			"($QMGRD_DATA, else /var/lib/qmgrd or ~/.local/state/qmgrd)"})
+	}
+	return facts
 }
 
 // message has the text of an MQSC reply, the explanation of an entry in the error log, or both.

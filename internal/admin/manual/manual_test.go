@@ -20,7 +20,8 @@ func TestPageIsLaidOutForItsWidth(t *testing.T) {
 ======
 
 See the rules [reference/b#x],
-not the source of <name>.
+not the source (source tree:
+x.go) of <name>.
 
 First part
 ----------
@@ -96,6 +97,8 @@ func TestEveryPageFitsATerminalAndItsLinksLeadSomewhere(t *testing.T) {
 func TestSearchExplainsCodesAndRanksSections(t *testing.T) {
 	for query, want := range map[string][]string{
 		"2035":                {"2035 MQRC_NOT_AUTHORIZED\n", "Remedy: grant the missing authority", "[troubleshooting#connecting]"},
+		"0x7f3":               {"2035 MQRC_NOT_AUTHORIZED\n", "qmgrd top QM", "--user USER", "errors/AMQERR01.LOG"},
+		"2085":                {"To see why: qmgrd top QM shows recent refusals"},
 		"mqrc_q_full":         {"2053 MQRC_Q_FULL\n", "Meaning: the queue is full"},
 		"2033":                {"Remedy: if CURDEPTH is not 0"},
 		"AMQ8147E":            {"AMQ8147E: Object %1 not found.", "Quote names that contain lower-case letters"},

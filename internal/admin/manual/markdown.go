@@ -125,7 +125,7 @@ func tagOf(node ast.Node) string {
 	return ""
 }
 
-// link keeps a link to a page of the manual. Any other becomes text, followed by its address if that is on the web.
+// link keeps a link to a page of the manual. Any other becomes text, followed by its address on the web or in the source tree.
 func (c converter) link(destination string, label []Node) []Node {
 	if strings.Contains(destination, "://") {
 		if (Node{Children: label}).plain() == destination {
@@ -135,7 +135,10 @@ func (c converter) link(destination string, label []Node) []Node {
 	}
 	relative, anchor, hasAnchor := strings.Cut(destination, "#")
 	file, exists := c.resolve(relative)
-	if !exists || path.Ext(file) != ".md" {
+	if !exists {
+		return append(label, Node{Text: " (source tree: " + path.Join("docs", path.Dir(c.file), relative) + ")"})
+	}
+	if path.Ext(file) != ".md" {
 		return label
 	}
 	name := nameOf(file)

@@ -2,6 +2,7 @@
 package textwrap
 
 import (
+	"fmt"
 	"strings"
 	"unicode"
 
@@ -74,4 +75,21 @@ func RuneWidth(r rune) int {
 		return 2
 	}
 	return 1
+}
+
+// Step lays out a step of an explanation, with its stage in the margin.
+func Step(stage, text string, columns int) string {
+	margin := fmt.Sprintf("%-10s ", stage)
+	return Text(margin, strings.Repeat(" ", Width(margin)), text, columns)
+}
+
+// Each wraps each line of a text that is too long, with an indent.
+func Each(text string, columns int) string {
+	var out strings.Builder
+	for line := range strings.SplitSeq(text, "\n") {
+		words := strings.TrimLeft(line, " ")
+		indent := line[:len(line)-len(words)]
+		out.WriteString(Text(indent, indent+"  ", words, columns))
+	}
+	return out.String()
 }

@@ -179,6 +179,8 @@ func (a *agent) retry(d *definition, f *failure) bool {
 		return false
 	}
 	a.reportEnd(f, mqi.MQRQ_CHANNEL_STOPPED_RETRY)
+	retryAt := a.e.clk.Now().Add(wait)
+	a.update(func(st *status) { st.retryAt = retryAt })
 	a.enter(Retrying)
 	if !a.awaitRetry(wait) {
 		a.reportEnd(classify(context.Cause(a.stopping)), mqi.MQRQ_CHANNEL_STOPPED_ERROR)

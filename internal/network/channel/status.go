@@ -15,9 +15,10 @@ type status struct {
 	started  time.Time
 	failures int // in a row
 	lastErr  error
-	ignored  bool     // by the partner's cluster repository
-	refused  bool     // see Change.Refused
-	session  *session // nil while not connected; readers use only what negotiation fixed, and the link's counters
+	retryAt  time.Time // the latest time of the next attempt, while it is Retrying
+	ignored  bool      // by the partner's cluster repository
+	refused  bool      // see Change.Refused
+	session  *session  // nil while not connected; readers use only what negotiation fixed, and the link's counters
 }
 
 // progress counts what a session has transferred.
@@ -139,6 +140,18 @@ func (e *Engine) ChannelStatus(name string) (status string, lastError error) {
 	}
 	state, lastError := e.worstState(ch)
 	return string(state), lastError
+}
+
+// NextRetry returns when a channel that is RETRYING makes its next attempt, or the zero time.
+func (e *Engine) NextRetry(name string) time.Time {
+	if ch := e.known(name); ch != nil {
+		for _, i := range e.instances(ch) {
+			if i.state == Retrying {
+				return i.retryAt
+			}
+		}
+	}
+	return time.Time{}
 }
 
 // PartnerOf returns the queue manager that a sender is connected to, and its address. They are blank if it is not running.

@@ -25,7 +25,8 @@ func (s *Server) getBranches(w http.ResponseWriter, r *http.Request) error {
 	unfolded, unfoldErr := exchange.YesNoOf("unfold", q)
 	commands, commandsErr := exchange.YesNoOf("commands", q)
 	asText, textErr := exchange.YesNoOf("text", q)
-	if err := cmp.Or(limitErr, unfoldErr, commandsErr, textErr); err != nil {
+	columns, columnsErr := exchange.ParseInt("columns", cmp.Or(q.Get("columns"), "0"), 0, maxColumns)
+	if err := cmp.Or(limitErr, unfoldErr, commandsErr, textErr, columnsErr); err != nil {
 		return err
 	}
 	request := branches.Request{BranchID: pubsub.BranchID{Topic: q.Get("topic"), Root: !q.Has("topic")}, Sort: q.Get("sort"),
@@ -45,7 +46,7 @@ func (s *Server) getBranches(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	case asText:
-		exchange.WriteJSON(w, http.StatusOK, map[string]any{"text": view.Text(), "topics": view.Total.Topics})
+		exchange.WriteJSON(w, http.StatusOK, map[string]any{"text": view.Text(int(columns)), "topics": view.Total.Topics})
 	default:
 		exchange.WriteJSON(w, http.StatusOK, view)
 	}

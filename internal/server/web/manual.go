@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	maxManualColumns = 10_000
-	shellHits        = 5
+	maxColumns = 10_000
+	shellHits  = 5
 )
 
 // manualRoutes serves the manual to the console, and as text to runmqsc.
@@ -53,7 +53,7 @@ func (s *Server) getManual(w http.ResponseWriter, r *http.Request) error {
 // getManualText returns the best results of a search, or the introduction of a page.
 func (s *Server) getManualText(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	columns, err := exchange.ParseInt("columns", cmp.Or(q.Get("columns"), "0"), 0, maxManualColumns)
+	columns, err := exchange.ParseInt("columns", cmp.Or(q.Get("columns"), "0"), 0, maxColumns)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (n *Node) Network() (view *netview.View) {
 // WaitNetwork waits until the drawing of qmgrd network contains all the texts.
 func (n *Node) WaitNetwork(texts ...string) {
 	n.t.Helper()
-	n.waitText(func() string { return n.Network().Text() }, texts)
+	n.waitText(func() string { return n.Network().Text(0) }, texts)
 }
 
 // WaitTop waits until the findings of qmgrd top contain all the texts.

@@ -6,10 +6,14 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 // Exit codes of qmgrd's own commands (interface.md §1).
@@ -63,7 +67,8 @@ func (e *Env) Report(name string, err error) int {
 	case errors.As(err, new(*api.Failure)):
 		code = ExitRefused
 	}
-	fmt.Fprintf(e.Stderr, "%s: %s\n", name, textfile.EscapeLines(e.withOwnerHint(err)))
+	columns, _ := screenSize(e.Stderr)
+	fmt.Fprint(e.Stderr, textwrap.Each(name+": "+textfile.EscapeLines(e.withOwnerHint(err)), columns))
 	e.hintRemedy(err)
 	return code
 }
@@ -124,4 +129,15 @@ func codeOf(err error, codes map[error]int, other int) int {
 		}
 	}
 	return other
+}
+
+// ReasonOf returns the MQI reason code of an error, or 0.
+func ReasonOf(err error) mqi.RC {
+	if refusal, ok := errors.AsType[*adminsock.Refusal](err); ok {
+		return mqi.RC(refusal.RC)
+	}
+	if failure, ok := errors.AsType[*mq.Error](err); ok {
+		return mqi.RC(failure.Reason)
+	}
+	return 0
 }

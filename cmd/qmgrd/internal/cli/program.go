@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // Program is what qmgrd does when it is called by the name of an MQ program.
@@ -60,7 +62,7 @@ var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd c
 // Main runs the program, and returns its exit code.
 func (prog *Program) Main(e *Env, args []string) int {
 	if slices.ContainsFunc(args, prog.asksForHelp) {
-		fmt.Fprint(e.Stdout, prog.HelpText())
+		_ = e.Page(textwrap.Help(prog.HelpText(), e.Columns())) // a reader may have gone
 		return ExitDone
 	}
 	p, err := prog.Parse(e, args)

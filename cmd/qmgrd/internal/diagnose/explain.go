@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,10 +26,11 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 			"qmgrd explain QM1 ORDERS --route --size 100000",
 			"qmgrd explain QM1 --topic prices/apples --property region=north"),
 		Long: "Show how the name resolves, which authority records decide, which queues would get the message, and which\n" +
-			"subscriptions would not. Nothing is changed. The command needs an administrator.\n" +
+			"subscriptions would not. Nothing but a cluster's choice of instance, by --route, is changed.\n" +
+			"The command needs an administrator.\n" +
 			"All of that is about QM alone. --route also follows the message through other queue managers, as dspmqrte does,\n" +
-			"and ends with the queues on the way that are not NPMCLASS(HIGH).\n" +
-			"It exits with 10 if the put would fail. So it does if --route cannot follow the whole way.",
+			"and ends with the queues on the way that are not NPMCLASS(HIGH). In a cluster, its trace uses one turn.\n" +
+			"It exits with 10 if the put would fail. It also exits with 10 if --route cannot follow the whole route.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			request.Queue = cmp.Or(args[1:]...)
@@ -73,8 +73,7 @@ func printExplanation(e *cli.Env, result *explain.Result, asJSON bool) (err erro
 		err = e.PrintJSON(result, "  ")
 	}
 	for i := 0; i < len(result.Steps) && !asJSON && err == nil; i++ {
-		stage := fmt.Sprintf("%-10s ", result.Steps[i].Stage)
-		_, err = fmt.Fprint(e.Stdout, textwrap.Text(stage, strings.Repeat(" ", len(stage)), textfile.Escape(result.Steps[i].Text), e.Columns()))
+		_, err = fmt.Fprint(e.Stdout, textwrap.Step(result.Steps[i].Stage, textfile.Escape(result.Steps[i].Text), e.Columns()))
 	}
 	if err == nil && (result.Reason != 0 || result.Route != nil && !result.Route.Complete) {
 		return &cli.ExitError{Code: cli.ExitRefused}

@@ -42,7 +42,7 @@ func printNetwork(e *cli.Env, view *netview.View, asJSON bool) (err error) {
 	if asJSON {
 		err = e.PrintJSON(view, "  ")
 	} else {
-		_, err = fmt.Fprint(e.Stdout, view.Wrapped(e.Columns()))
+		_, err = fmt.Fprint(e.Stdout, view.Text(e.Columns()))
 	}
 	if err == nil && (view.Count(netview.Problem) > 0 || view.Count(netview.Unknown) > 0 || view.Truncated) {
 		return &cli.ExitError{Code: cli.ExitRefused}

@@ -44,7 +44,7 @@ func TopicsCommand(e *cli.Env) *cobra.Command {
 			case request.Commands:
 				return printRemedy(e, view.Remedies[0])
 			}
-			_, err = fmt.Fprint(e.Stdout, view.Text())
+			_, err = fmt.Fprint(e.Stdout, view.Text(e.Columns()))
 			return err
 		}}
 	c.Flags().StringVar(&request.Sort, "sort", "size", "the `order`: "+branches.Orders)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -87,6 +88,7 @@ type Report struct {
 	Since         float64             `json:"grownInSeconds"`
 	Subscriptions int                 `json:"subscriptions"`
 	Published     float64             `json:"publishedPerSecond"`
+	Arrived       *float64            `json:"arrivedPerSecond,omitempty"` // from other queue managers; nil until one has arrived
 	Queues        []topQueueReport    `json:"queues"`
 	ByTopic       []topTopicReport    `json:"byTopic"`
 	Channels      []channelReport     `json:"channels,omitempty"`
@@ -149,6 +151,9 @@ func (v *View) Report() *Report {
 	}
 	r.Commits, r.Syncs = rate(p.Commits, t.Commits, dt), rate(p.Syncs, t.Syncs, dt)
 	r.Written, r.Published = rate(p.Written, t.Written, dt), rate(p.Published, t.Published, dt)
+	if n := arrivals(t); n > 0 {
+		r.Arrived = new(rate(arrivals(p), n, dt))
+	}
 	before := sync.OnceValue(func() map[string]*api.TopQueue {
 		byName := make(map[string]*api.TopQueue, len(p.Queues))
 		for i := range p.Queues {
@@ -176,6 +181,14 @@ func (v *View) Report() *Report {
 	r.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f diagnosis.Finding) bool { return !v.concerns(f) })
 	r.Channels, r.Members = v.reportChannels(p, dt), v.reportMembers(p, dt)
 	return r
+}
+
+// arrivals counts the publications from other queue managers, which Published leaves out.
+func arrivals(t *api.Top) uint64 {
+	if i := slices.IndexFunc(t.Queues, func(q api.TopQueue) bool { return q.Name == qmgr.PublicationQueue }); i >= 0 {
+		return t.Queues[i].Puts
+	}
+	return 0
 }
 
 func (v *View) reportTopics(r *Report, p *api.Top, dt float64) {

@@ -107,10 +107,14 @@ func (v *View) summary(r *Report) []topLine {
 	if r.rated {
 		grown = fmt.Sprintf(" (%+.0f/s, %+d in %s)", r.TopicGrowth, r.TopicsSince, span(r.Since))
 	}
+	published := per(r.Published)
+	if r.Arrived != nil {
+		published += "  arrived/s " + per(*r.Arrived)
+	}
 	return []topLine{{title, styleTitle},
 		{fmt.Sprintf("connections %d  commits/s %s  syncs/s %s  written/s %s  log %s", r.Connections, per(r.Commits), per(r.Syncs),
 			written, size(float64(r.LogBytes))), stylePlain},
-		{fmt.Sprintf("topics %d%s  subscriptions %d  published/s %s", r.Topics, grown, r.Subscriptions, per(r.Published)), stylePlain}}
+		{fmt.Sprintf("topics %d%s  subscriptions %d  published/s %s", r.Topics, grown, r.Subscriptions, published), stylePlain}}
 }
 
 // tables fill h lines: queues, and topics in the lower third when any are published to.

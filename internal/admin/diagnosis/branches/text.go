@@ -3,6 +3,7 @@ package branches
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -10,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -100,8 +102,11 @@ func cells(name string, r *pubsub.BranchRow) []string {
 		number(r.Subscriptions()), number(r.Unused), string(r.KeptBy), textfile.Escape(addedBy(r))}
 }
 
-// Text is the view for a terminal. Control characters are escaped.
-func (v *View) Text() string {
+// commandLabel precedes a command, which is not wrapped so that it can be copied.
+const commandLabel = "Remedy: "
+
+// Text is the view for a terminal with so many columns. 0 means no limit. Control characters are escaped.
+func (v *View) Text(columns int) string {
 	table := [][]string{{"BRANCH", "TOPICS", "+/MIN", "RETAINED", "BYTES", "SUBS", "UNUSED", "KEPT BY", "ADDED BY"}}
 	var notes []string
 	for i := range v.Rows {
@@ -126,16 +131,53 @@ func (v *View) Text() string {
 		notes = append(notes, "")
 		switch {
 		case r.CommandCount == 1:
-			notes = append(notes, "Remedy: "+r.Commands[0])
+			notes = append(notes, commandLabel+r.Commands[0])
 		case r.CommandCount > 1:
 			notes = append(notes, "Remedy: "+r.Label+". qmgrd topics with --remedy prints the commands for runmqsc.")
 		}
 		notes = append(notes, strings.SplitAfter(r.Effect, ". ")...)
 	}
-	for i := range notes {
-		notes[i] = textfile.Escape(strings.TrimSpace(notes[i]))
+	text := fit(append(table, cells("total", &v.Total)), columns) + "\n"
+	for _, note := range notes {
+		note = textfile.Escape(strings.TrimSpace(note))
+		if isCommand := strings.HasPrefix(note, commandLabel) && strings.HasSuffix(note, ")"); isCommand {
+			text += note + "\n"
+		} else {
+			text += textwrap.Text("", "  ", note, columns)
+		}
 	}
-	return align(append(table, cells("total", &v.Total))) + "\n" + strings.Join(notes, "\n") + "\n"
+	return text
+}
+
+// fit aligns a table. If it is too wide, the last two columns go below each row, and a long name above it.
+func fit(table [][]string, columns int) string {
+	wide := align(table)
+	if columns <= 0 || !slices.ContainsFunc(strings.Split(wide, "\n"), func(line string) bool { return textwrap.Width(line) > columns }) {
+		return wide
+	}
+	last, numbers := len(table[0])-1, make([][]string, len(table))
+	for i, row := range table {
+		numbers[i] = slices.Concat([]string{""}, row[1:last-1], []string{"", ""})
+	}
+	lines := strings.Split(align(numbers), "\n")
+	room := max(columns-textwrap.Width(strings.TrimRight(lines[0], " ")), len(table[0][0]))
+	var b strings.Builder
+	for i, row := range table {
+		name := row[0]
+		if textwrap.Width(name) > room {
+			b.WriteString(textwrap.Text("", "", name, columns))
+			name = ""
+		}
+		b.WriteString(name + strings.Repeat(" ", room-textwrap.Width(name)) + strings.TrimRight(lines[i], " ") + "\n")
+		below := "kept by " + row[last-1]
+		if row[last] != "" {
+			below += ", added by " + row[last]
+		}
+		if i > 0 && row[last-1] != "" {
+			b.WriteString(textwrap.Text("  ", "    ", below, columns))
+		}
+	}
+	return b.String()
 }
 
 // align sets the first column and the last two to the left, and the numbers to the right.

@@ -115,14 +115,14 @@ func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
 			r.publish("batch", fmt.Sprintf("orders/%d/state", i), 200)
 		}
 		time.Sleep(10 * time.Hour)
-		r.want(r.view("orders").Text(), "orders/+/state (300) 600 0 300 59 KiB 0 0 retained batch\n",
+		r.want(r.view("orders").Text(0), "orders/+/state (300) 600 0 300 59 KiB 0 0 retained batch\n",
 			"300 retained publications, 1 durable subscription, 0 unused", "Removes 300 retained publications (59 KiB) from 'orders/#' on QM1")
 		r.want(r.findings(), "batch has added 600 topics to orders/+/state, the last 10h0m0s ago; the branch is kept mainly by retained")
 		r.applyRemedy("orders")
-		r.want(r.view("orders").Text(), "1 durable subscription, 300 unused", "300 unused topics from 'orders/#' on QM1 and 0 from the rest")
+		r.want(r.view("orders").Text(0), "1 durable subscription, 300 unused", "300 unused topics from 'orders/#' on QM1 and 0 from the rest")
 		r.applyRemedy("orders")
 		time.Sleep(20 * time.Second)
-		r.want(r.view("orders").Text(), "1 topic: 1 durable subscription", "discards 300 waiting messages")
+		r.want(r.view("orders").Text(0), "1 topic: 1 durable subscription", "discards 300 waiting messages")
 	})
 }
 
@@ -132,10 +132,10 @@ func TestAClearSparesAnotherApplicationWhereItCan(t *testing.T) {
 		for i := range 300 {
 			r.publish("tracker", fmt.Sprintf("fleet/%d/trip/status", i), 2)
 		}
-		r.want(r.view("fleet").Text(), "Remedy: CLEAR TOPICSTR('fleet/+/trip/status')", "Removes 300 retained publications (600 B)",
+		r.want(r.view("fleet").Text(0), "Remedy: CLEAR TOPICSTR('fleet/+/trip/status')", "Removes 300 retained publications (600 B)",
 			"The branch keeps its other 1 retained publication.")
 		r.publish("depot", "fleet/spare/trip/status", 1)
-		r.want(r.view("fleet").Text(), "Removes 301 retained", "That includes 1 of depot:")
+		r.want(r.view("fleet").Text(0), "Removes 301 retained", "That includes 1 of depot:")
 		r.applyRemedy("fleet")
 		if left := r.view("fleet").Total.Retained; left != 1 || r.view("fleet/config").Total.Retained != 1 {
 			t.Errorf("%d retained publications are left", left)
@@ -144,7 +144,7 @@ func TestAClearSparesAnotherApplicationWhereItCan(t *testing.T) {
 		r.publish("settings", "stock/config", 1)
 		r.publish("counter", "stock/a", 1)
 		r.publish("counter", "stock/b", 1)
-		r.want(r.view("stock").Text(), "Remedy: CLEAR TOPICSTR('stock/#')", "That includes 1 of settings:")
+		r.want(r.view("stock").Text(0), "Remedy: CLEAR TOPICSTR('stock/#')", "That includes 1 of settings:")
 	})
 }
 
@@ -156,9 +156,9 @@ func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
 		for i := range 6000 {
 			r.publish("fleet-app", fmt.Sprintf("fleet/truck%d/trip%d", i%300, i), 0)
 		}
-		r.want(r.view("fleet").Text(), "fleet/+/+ (300) 6,300 6,300 0 0 B 0 6,000 treelife fleet-app\n")
+		r.want(r.view("fleet").Text(0), "fleet/+/+ (300) 6,300 6,300 0 0 B 0 6,000 treelife fleet-app\n")
 		time.Sleep(20 * time.Minute)
-		r.want(r.view("").Text(), "BY\nphotos/+ 101 0 100 4.8 MiB 0 0 retained photo-cache\nfleet/+/+ 6,301 0 0 0 B 0 6,000 treelife fleet-app\n")
+		r.want(r.view("").Text(0), "BY\nphotos/+ 101 0 100 4.8 MiB 0 0 retained photo-cache\nfleet/+/+ 6,301 0 0 0 B 0 6,000 treelife fleet-app\n")
 		r.want(r.findings(), "fleet Growing fleet-app has added 6301 topics")
 	})
 }
@@ -198,10 +198,10 @@ func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
 		}
 		r.publish("one", "t/big/other", 0)
 		r.publish("three", "t/alone", 0)
-		r.want(r.view("t").Text(), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
+		r.want(r.view("t").Text(0), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
 		r.publish("one", "t/a1", 1)
 		r.publish("two", "t/b1", 1)
-		r.want(r.view("t").Text(), "That includes 1 of two")
+		r.want(r.view("t").Text(0), "That includes 1 of two")
 	})
 }
 
@@ -230,15 +230,28 @@ func TestRemediesTouchOnlyWhatKeepsTheBranch(t *testing.T) {
 		_, err = r.as("holder").Open(t.Context(), descriptor("p/1"), mqi.MQOO_OUTPUT)
 		r.check(err)
 		for branch, application := range map[string]string{"n": "listener", "p": "holder"} {
-			r.want(r.view(branch).Text(), "by ending 1 connection of "+application+", with")
+			r.want(r.view(branch).Text(0), "by ending 1 connection of "+application+", with")
 			r.applyRemedy(branch)
 			r.want(r.view(branch).Summary, "mainly by TREELIFE")
 		}
 
 		for _, topic := range []string{"w/+", "w/#", "w/a\nDELETE QLOCAL(Q)", "w/\x1b[2J"} {
 			r.publish("\x1b", topic+"/x", 1)
-			if v := r.view(topic); len(v.Remedies[0].Commands) > 0 || strings.Contains(v.Text(), "\x1b") || strings.Contains(v.Text(), "\nDEL") {
-				t.Errorf("%q: %q", topic, v.Text())
+			if v := r.view(topic); len(v.Remedies[0].Commands) > 0 || strings.Contains(v.Text(0), "\x1b") || strings.Contains(v.Text(0), "\nDEL") {
+				t.Errorf("%q: %q", topic, v.Text(0))
+			}
+		}
+	})
+}
+
+func TestViewFitsANarrowTerminal(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("an-application-with-a-name", "warehouse-north-east/aisle-number-seventeen/temperature", 10)
+		text := r.view("").Text(80)
+		r.want(text, "warehouse-north-east/aisle-number-seventeen/temperature\n", "kept by retained, added by an-application-with-a-name\n")
+		for line := range strings.SplitSeq(text, "\n") {
+			if len(line) > 80 && !strings.HasPrefix(line, "Remedy: ") {
+				t.Errorf("%q is too wide", line)
 			}
 		}
 	})

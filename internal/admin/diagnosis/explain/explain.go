@@ -269,7 +269,7 @@ func (x *explanation) addNetworkOutlook() {
 func (x *explanation) addNextHop(put *trace.Event) {
 	text, tooLong := x.examiner.LengthLimit(put)
 	x.unsendable = x.unsendable || tooLong
-	if text = cmp.Or(text, x.examiner.NextHop(put.Queue, put.DestinationQMgr)); text != "" {
+	if text = cmp.Or(text, x.examiner.NextHop(put.Queue, put.DestinationQMgr, x.req.FollowsRoute)); text != "" {
 		x.add(outlook, "%s", text)
 	}
 }

@@ -10,11 +10,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
-// Text draws the view as a tree, with one line for each finding. It is safe for a terminal.
-func (v *View) Text() string { return v.Wrapped(0) }
+// maxRecent is how many recent events a terminal shows for a queue manager.
+const maxRecent = 3
 
-// Wrapped is Text for a terminal with so many columns. 0 means no limit.
-func (v *View) Wrapped(columns int) string {
+// Text draws the view as a tree for a terminal with so many columns, where a recent event gets only one line. With 0 columns,
+// each finding is one whole line. Control characters are escaped.
+func (v *View) Text(columns int) string {
+	abridged := false
 	var out strings.Builder
 	indents := map[string]string{} // of what is below each queue manager
 	for i, m := range v.Managers {
@@ -38,8 +40,30 @@ func (v *View) Wrapped(columns int) string {
 		for _, d := range m.details() {
 			out.WriteString(textwrap.Text(margin+d.mark, margin+strings.Repeat(" ", textwrap.Width(d.mark)), textfile.Escape(d.text), columns))
 		}
+		recent, isCut := m.recentLines(margin+"· ", columns)
+		out.WriteString(strings.Join(recent, ""))
+		abridged = abridged || isCut
 	}
-	return out.String() + "\n" + textwrap.Text("", "  ", v.summary(), columns)
+	out.WriteString("\n")
+	if abridged {
+		out.WriteString(textwrap.Text("", "  ", "qmgrd top on a queue manager shows its recent events in full.", columns))
+	}
+	return out.String() + textwrap.Text("", "  ", v.summary(), columns)
+}
+
+// recentLines keeps past events from pushing the present state off a screen.
+func (m *Manager) recentLines(margin string, columns int) (lines []string, isCut bool) {
+	for i, f := range m.Recent {
+		if columns > 0 && i == maxRecent {
+			return append(lines, fmt.Sprintf("%sRecently: %d more\n", margin, len(m.Recent)-i)), true
+		}
+		wrapped := textwrap.Lines(margin, "", textfile.Escape("Recently: "+f.text()), columns-2)
+		if len(wrapped) > 1 {
+			wrapped[0], isCut = wrapped[0]+" …", true
+		}
+		lines = append(lines, wrapped[0]+"\n")
+	}
+	return lines, isCut
 }
 
 func (v *View) summary() string {
@@ -81,9 +105,6 @@ func (m *Manager) details() (lines []detail) {
 		for _, effect := range f.Effects {
 			lines = append(lines, detail{"  ↳ ", effect.text()})
 		}
-	}
-	for _, f := range m.Recent {
-		lines = append(lines, detail{"· ", "Recently: " + f.text()})
 	}
 	return lines
 }

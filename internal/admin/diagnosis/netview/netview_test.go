@@ -35,7 +35,7 @@ func TestAnotherRouteIsTriedAndTheSilentOneIsNamed(t *testing.T) {
 
 Queue managers: 2 ok, 1 warning, 1 unknown
 `
-	if got := view.Text(); got != want {
+	if got := view.Text(0); got != want {
 		t.Error(got)
 	}
 }
@@ -44,14 +44,14 @@ func TestRelationsBesideTheRouteAreShown(t *testing.T) {
 	local := &Report{Name: "A", Relations: []Relation{{Kind: Child, QMgr: "B"}}}
 	moving := &Report{Name: "B", Relations: []Relation{{Kind: Parent, QMgr: "A", Status: "STOPPING"},
 		{Kind: Parent, QMgr: "C", Status: "STARTING"}, {Kind: Cluster, QMgr: "B", In: "SALES"}}}
-	text := Explore(local, func([]string) Answer { return Answer{Report: moving} }).Text()
+	text := Explore(local, func([]string) Answer { return Answer{Report: moving} }).Text(0)
 	if !strings.Contains(text, "B  OK  (child of A, child of C: STARTING, cluster SALES)") {
 		t.Error(text)
 	}
 }
 
 func TestFindingDoesNotHideThatAReportIsPartial(t *testing.T) {
-	text := Explore(&Report{Name: "A", Partial: true, Findings: []Finding{{Problem: "Full"}}}, nil).Text()
+	text := Explore(&Report{Name: "A", Partial: true, Findings: []Finding{{Problem: "Full"}}}, nil).Text(0)
 	if !strings.Contains(text, "A  WARNING\n   ? you are not an administrator") {
 		t.Error(text)
 	}
@@ -100,9 +100,9 @@ func FuzzMessages(f *testing.F) {
 			return
 		}
 		view := Explore(linked("A", "B"), func([]string) Answer { return answer })
-		lines, text := 2, view.Text()
+		lines, text := 2, view.Text(0)
 		for _, m := range view.Managers {
-			lines += 1 + len(m.details())
+			lines += 1 + len(m.details()) + len(m.Recent)
 		}
 		if strings.Count(text, "\n") != lines || strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
 			t.Errorf("%q", text)
@@ -122,7 +122,18 @@ func TestNarrowDrawingBreaksBetweenWordsAndKeepsItsLines(t *testing.T) {
 │      5000
 └─ B  UNKNOWN
 `
-	if got := v.Wrapped(36); !strings.HasPrefix(got, want) {
+	if got := v.Text(36); !strings.HasPrefix(got, want) {
+		t.Error(got)
+	}
+}
+
+func TestRecentEventsTakeFewLinesOfATerminal(t *testing.T) {
+	old := Finding{Problem: "Refused with 2085", Cause: strings.Repeat("word ", 50) + "end"}
+	v := View{Managers: []Manager{{Report: Report{Name: "A", Recent: []Finding{old, old, old, old, old}}, State: OK}}}
+	if got := v.Text(80); strings.Count(got, "\n") != 8 || !strings.Contains(got, "word …\n   · Recently: 2 more\n\nqmgrd top") {
+		t.Error(got)
+	}
+	if got := v.Text(0); strings.Count(got, "end\n") != 5 {
 		t.Error(got)
 	}
 }

@@ -147,7 +147,7 @@ func TestEveryViewShowsALastingFault(t *testing.T) {
 						continue
 					}
 					if view := n.Network(); !f.shownIn(view) {
-						t.Errorf("the view lacks %q on %s:\n%s", f.text, f.at.Name, view.Text())
+						t.Errorf("the view lacks %q on %s:\n%s", f.text, f.at.Name, view.Text(0))
 					}
 				}
 				f.repair()

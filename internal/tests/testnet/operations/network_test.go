@@ -55,10 +55,10 @@ func TestStoppedChannelTwoLevelsDownIsShownAndNotFilled(t *testing.T) {
 		mid.WaitFor("DISPLAY CHSTATUS(MID.LOW)", "STOPPED")
 		top.Put("NEWS", make([]string, 240)...)
 		time.Sleep(30 * time.Second)
-		wantTexts(t, top.Network().Text(), "TOP  OK", "MID  PROBLEM  (child of TOP)", "LOW: MID.LOW STOPPED, 240 waiting, oldest 30s",
+		wantTexts(t, top.Network().Text(0), "TOP  OK", "MID  PROBLEM  (child of TOP)", "LOW: MID.LOW STOPPED, 240 waiting, oldest 30s",
 			"LOW  UNKNOWN  (child of MID)", "on MID, channel MID.LOW is STOPPED")
 		for range 5 {
-			wantTexts(t, low.Network().Text(), "MID  UNKNOWN  (parent of LOW)", "no answer within 5s; check the channels", "1 ok, 1 unknown")
+			wantTexts(t, low.Network().Text(0), "MID  UNKNOWN  (parent of LOW)", "no answer within 5s; check the channels", "1 ok, 1 unknown")
 		}
 		if n := mid.Depth("LOW"); n != 240 {
 			t.Errorf("the stopped channel's queue has %d messages", n)
@@ -73,14 +73,14 @@ func TestInquiriesLeaveRoomAndDoNotPauseAChannel(t *testing.T) {
 		b.MQSC("ALTER QLOCAL(SYSTEM.ADMIN.COMMAND.QUEUE) PUT(DISABLED)\nALTER QLOCAL(A) MAXDEPTH(4)")
 		began := time.Now()
 		for range 3 {
-			wantTexts(t, a.Network().Text(), "B  UNKNOWN", "MQRC_PUT_INHIBITED")
+			wantTexts(t, a.Network().Text(0), "B  UNKNOWN", "MQRC_PUT_INHIBITED")
 			wantTexts(t, b.MQSC("DISPLAY CHSTATUS(A.B)"), "STATUS(RUNNING)")
 		}
 		if time.Since(began) < 2*time.Second {
 			t.Error("more than one view began in a second")
 		}
 		b.MQSC("ALTER QLOCAL(SYSTEM.ADMIN.COMMAND.QUEUE) PUT(ENABLED) MAXDEPTH(0)")
-		wantTexts(t, a.Network().Text(), "B  UNKNOWN", "at least half full")
+		wantTexts(t, a.Network().Text(0), "B  UNKNOWN", "at least half full")
 		wantTexts(t, b.MQSC("DISPLAY CHSTATUS(A.B)"), "STATUS(RUNNING)")
 		back.link.Cut()
 		for range 6 {
@@ -119,7 +119,7 @@ func TestUnrelatedMessageIsNotTakenForAnAnswer(t *testing.T) {
 		a, b := start(t, "A"), start(t, "B")
 		testnet.Channel(a, b, "")
 		view := make(chan string)
-		go func() { view <- a.Network().Text() }()
+		go func() { view <- a.Network().Text(0) }()
 		time.Sleep(time.Second)
 		a.PutMessage(a.Attr("DISPLAY QLOCAL(AMQ.MQSC.*)", "QUEUE"), mq.NewText("x"))
 		wantTexts(t, <-view, "no answer within 5s")
@@ -200,7 +200,7 @@ func TestEachHopChecksTheCallersAuthority(t *testing.T) {
 		set(low, "OBJTYPE(CHANNEL) PROFILE(LOW.MID)", "AUTHADD", "DSP")
 		wantTexts(t, inquireAs(t, top, request), "LOW.MID", `"backlog":-1`, "! more")
 		wantTexts(t, inquireAs(t, top, `{"wait":1,"path":["MID","TOP"]}`), fmt.Sprintf("code %d", mqi.MQRCCF_PARM_VALUE_ERROR))
-		wantTexts(t, top.Network().Text(), "SECRET", "Full: 3 more", "!Dead letters")
+		wantTexts(t, top.Network().Text(0), "SECRET", "Full: 3 more", "!Dead letters")
 
 		// An administrator gets no further than the channel's user.
 		low.MQSC("ALTER CHANNEL(MID.LOW) CHLTYPE(RCVR) MCAUSER('viewer')")
@@ -240,7 +240,7 @@ func TestViewOfFiftyQueueManagers(t *testing.T) {
 			want += 2 + 2*m.Hops
 		}
 		if got := sent() - before; got != want || view.Count(netview.OK) != 50 {
-			t.Errorf("%d messages instead of %d for:\n%s", got, want, view.Text())
+			t.Errorf("%d messages instead of %d for:\n%s", got, want, view.Text(0))
 		}
 	})
 }
@@ -257,7 +257,7 @@ func BenchmarkViewOfFifty(b *testing.B) {
 		time.Sleep(time.Second) // the interval between views
 		b.StartTimer()
 		if view := nodes[0].Network(); len(view.Managers) != len(nodes) || view.Count(netview.Unknown) > 0 {
-			b.Fatal(view.Text())
+			b.Fatal(view.Text(0))
 		}
 	}
 }

@@ -100,7 +100,7 @@ func TestTraceReportsReturnAlongTheHierarchy(t *testing.T) {
 		side.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "news")
 		follow := func() string { return string(side.Request(http.MethodPost, "/qmgrd/route?topic=news")) }
 		wantTexts(t, follow(), `"qmgr":"LOW","queue":"IN"`, "!error")
-		wantTexts(t, side.Network().Text(), "4 ok\n", "!Recently")
+		wantTexts(t, side.Network().Text(0), "4 ok\n", "!Recently")
 		low.MQSC("ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(DISABLED)")
 		wantTexts(t, follow(), `"error":"publications wait on SYSTEM.INTER.QMGR.PUBS`, `!"IN"`)
 	})
@@ -123,7 +123,7 @@ func TestLateTraceReportsAskForNoDefinition(t *testing.T) {
 		top.Request(http.MethodPost, "/qmgrd/route?topic=news&wait=2")
 		mid.MQSC("START CHANNEL(MID.TOP)")
 		time.Sleep(time.Second)
-		wantTexts(t, top.Network().Text(), "had stopped waiting", "!define the object")
+		wantTexts(t, top.Network().Text(0), "had stopped waiting", "!define the object")
 		wantTexts(t, top.Log(), "!Define a route back")
 	})
 }
@@ -150,9 +150,9 @@ func TestSenderReportsWhatItsPartnerCannotDeliver(t *testing.T) {
 		b.MQSC("ALTER QMGR DEADQ(' ')")
 		send("BAD", mq.Message{Persistence: mq.NonPersistent}, 3)
 		a.WaitTop("channel A.B Not delivered", "run qmgrd top there")
-		wantTexts(t, a.Network().Text(), "A  OK", "Recently: Not delivered")
+		wantTexts(t, a.Network().Text(0), "A  OK", "Recently: Not delivered")
 		time.Sleep(discard.RefusalWindow)
-		wantTexts(t, a.Network().Text(), "!Not delivered")
+		wantTexts(t, a.Network().Text(0), "!Not delivered")
 	})
 }
 

@@ -1,28 +1,18 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
 	"strings"
-	"sync"
 
-	"github.com/qmgrd/qmgrd/docs"
-	"github.com/qmgrd/qmgrd/internal/admin/manual"
-	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
-	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/mq"
 )
 
-// Help for a person at a terminal. Scripts get none of it.
-
-// Manual returns the manual that is part of the program.
-var Manual = sync.OnceValue(func() *manual.Manual { return manual.New(docs.Files) })
+// What a person at a terminal gets, and a script does not.
 
 // ReadsTerminal reports whether standard input is a terminal.
 func (e *Env) ReadsTerminal() bool {
@@ -54,32 +44,4 @@ func (e *Env) Page(text string) error {
 	}
 	_, err := io.WriteString(e.Stdout, text)
 	return err
-}
-
-// ReasonOf returns the MQI reason code of an error, or 0.
-func ReasonOf(err error) mqi.RC {
-	if refusal, ok := errors.AsType[*adminsock.Refusal](err); ok {
-		return mqi.RC(refusal.RC)
-	}
-	if failure, ok := errors.AsType[*mq.Error](err); ok {
-		return mqi.RC(failure.Reason)
-	}
-	return 0
-}
-
-// hintRemedy follows an error that has a reason code.
-func (e *Env) hintRemedy(err error) {
-	rc := ReasonOf(err)
-	if rc == 0 || !IsTerminal(e.Stderr) {
-		return
-	}
-	if code := Manual().Code(fmt.Sprint(int32(rc))); code != nil {
-		for _, fact := range code.Facts {
-			e.Hint("%s: %s.", fact.Label, fact.Text)
-		}
-		if rc == mqi.MQRC_NOT_AUTHORIZED {
-			e.Hint("An administrator sees what is missing with qmgrd top, or qmgrd explain with --user.")
-		}
-		e.Hint("qmgrd help %d says more.", int32(rc))
-	}
 }
