@@ -1,0 +1,78 @@
+package qmgrd.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static qmgrd.e2e.Checks.isTrue;
+import static qmgrd.e2e.Checks.same;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import javax.jms.JMSConsumer;
+import javax.jms.JMSContext;
+import javax.jms.Message;
+
+/** Exchanges messages with Mosquitto's clients, over the MQTT channel that the property mqtt.port names. */
+public final class Mqtt {
+    private static final long TIMEOUT = 60_000;
+
+    private Mqtt() {
+    }
+
+    public static void main(String[] args) throws Exception {
+        Target target = new Target(args);
+        Checks c = new Checks(args);
+        for (String version : List.of("31", "311", "5")) {
+            c.check("to a device, MQTT " + version, () -> toDevice(target, version));
+            c.check("from a device, MQTT " + version, () -> fromDevice(target, version));
+        }
+        c.check("a service answers a request", () -> answer(target));
+        c.exit();
+    }
+
+    private static void toDevice(Target target, String version) throws Exception {
+        String subscriber = "mosquitto_sub -V " + version + " -c -i lamp" + version + " -q 2 -t e2e/lamps/#";
+        outputOf(start(subscriber + " -E"));
+        try (JMSContext context = target.factory().createContext()) {
+            context.createProducer().setProperty("color", "red").send(context.createTopic("e2e/lamps/1"), "gr\u00fcn");
+        }
+        same("e2e/lamps/1 gr\u00fcn\n", outputOf(start(subscriber + " -v -C 1 -W 60")));
+    }
+
+    private static void fromDevice(Target target, String version) throws Exception {
+        try (JMSContext context = target.factory().createContext()) {
+            JMSConsumer consumer = context.createConsumer(context.createTopic("e2e/doors/+"));
+            outputOf(start("mosquitto_pub -V " + version + " -q 1 -t e2e/doors/1 -m shut"));
+            same("shut", bodyOf(consumer.receive(TIMEOUT)));
+        }
+    }
+
+    private static void answer(Target target) throws Exception {
+        try (JMSContext context = target.factory().createContext()) {
+            JMSConsumer consumer = context.createConsumer(context.createTopic("e2e/ask"), "unit = 'kg'");
+            Process device = start("mosquitto_rr -V 5 -t e2e/ask -e e2e/reply -m weight -W 60 -F %D,%p"
+                    + " -D publish correlation-data r1 -D publish user-property unit kg");
+            Message request = consumer.receive(TIMEOUT);
+            same("weight", bodyOf(request));
+            context.createProducer().setJMSCorrelationID(request.getJMSCorrelationID()).send(request.getJMSReplyTo(), "42");
+            same("r1,42\n", outputOf(device));
+        }
+    }
+
+    private static String bodyOf(Message message) throws Exception {
+        isTrue("no publication arrived", message != null);
+        return new String(message.getBody(byte[].class), UTF_8);
+    }
+
+    private static Process start(String command) throws Exception {
+        List<String> words = new ArrayList<>(Arrays.asList(command.split(" ")));
+        words.addAll(List.of("-h", "127.0.0.1", "-p", System.getProperty("mqtt.port"),
+                "-u", System.getProperty("user"), "-P", System.getProperty("password")));
+        return new ProcessBuilder(words).redirectErrorStream(true).start();
+    }
+
+    private static String outputOf(Process process) throws Exception {
+        String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+        isTrue("the client failed: " + output, process.waitFor() == 0);
+        return output;
+    }
+}
