@@ -181,7 +181,7 @@ type shy struct {
 	busyFor int
 }
 
-func (x *shy) Own() bool {
+func (x *shy) Own(any) bool {
 	x.busyFor--
 	return x.busyFor < 0 && x.reader.Own()
 }

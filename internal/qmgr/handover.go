@@ -19,8 +19,8 @@ type Waker interface {
 	// note it; or by RunWoken.
 	Wake(by any)
 	// Own asks whether the get may be given a message right now. With true nobody else touches the connection until Take or
-	// Disown. It is called with a queue locked, and waits for nothing.
-	Own() bool
+	// Disown. It is called with a queue locked, and waits for nothing. by is what Take would get, and may be of another protocol.
+	Own(by any) bool
 	Disown()
 	// Take brings the message. The get waits on, unless it is cancelled. body is valid during the call.
 	Take(by any, body []byte, total int, err error)
@@ -116,7 +116,7 @@ func (q *Queue) taker(by any, head *msghead.Head, body []byte, stay bool) *Waiti
 		return nil
 	}
 	var w *Waiting
-	q.under(func() { w = q.takerOf(len(body), head.MD.Persistence == mqi.MQPER_PERSISTENT, stay) })
+	q.under(func() { w = q.takerOf(by, len(body), head.MD.Persistence == mqi.MQPER_PERSISTENT, stay) })
 	if w == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (q *Queue) taker(by any, head *msghead.Head, body []byte, stay bool) *Waiti
 const takerTries = 4
 
 // takerOf is the get that takes a message of n bytes, whose connection is then the caller's. Under mu.
-func (q *Queue) takerOf(n int, pers, stay bool) *Waiting {
+func (q *Queue) takerOf(by any, n int, pers, stay bool) *Waiting {
 	if s := &q.wait; s.any.head == nil || s.look.head != nil || s.browse.head != nil || q.shared != nil ||
 		len(s.msg)+len(s.cor)+s.selecting.Len()+s.browsing.Len() > 0 {
 		return nil
@@ -154,7 +154,7 @@ func (q *Queue) takerOf(n int, pers, stay bool) *Waiting {
 		if w == nil || w.g.inWork(pers) || w.g.tooSmall(n) || x.spare == spareAll || pers && x.spare != spareNone {
 			return nil // it is this one's turn, and it gets its message from the queue
 		}
-		if !w.waker.Own() {
+		if !w.waker.Own(by) {
 			continue
 		}
 		if w.c.begin("MQGET", "") != nil {

@@ -10,7 +10,7 @@ import (
 type obliging struct{ owned, disowned, taken int }
 
 func (*obliging) Wake(any)                       {}
-func (o *obliging) Own() bool                    { o.owned++; return true }
+func (o *obliging) Own(any) bool                 { o.owned++; return true }
 func (o *obliging) Disown()                      { o.disowned++ }
 func (o *obliging) Take(any, []byte, int, error) { o.taken++ }
 

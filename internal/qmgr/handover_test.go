@@ -23,7 +23,7 @@ type taker struct {
 }
 
 func (x *taker) Wake(any) { x.woken++ }
-func (x *taker) Own() bool {
+func (x *taker) Own(any) bool {
 	if !x.busy {
 		x.own++
 	}

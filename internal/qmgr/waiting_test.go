@@ -19,7 +19,7 @@ func (b bell) Wake(any) {
 	default:
 	}
 }
-func (b bell) Own() bool                    { return false }
+func (b bell) Own(any) bool                 { return false }
 func (b bell) Disown()                      {}
 func (b bell) Take(any, []byte, int, error) {}
 

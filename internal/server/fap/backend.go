@@ -204,7 +204,7 @@ type Waker interface {
 	Wake(by any)
 	// Own asks whether the get may be given a message right now. With true nobody else touches the connection until Take or
 	// Disown. It is called with locks held, and waits for nothing.
-	Own() bool
+	Own(by any) bool
 	Disown()
 	// Take brings the message. The get waits on, unless it is cancelled. body is valid during the call.
 	Take(by any, body []byte, total int, err error)

@@ -254,7 +254,10 @@ func (w *waker) Wake(by any) {
 }
 
 // Own implements Waker.
-func (w *waker) Own() bool {
+func (w *waker) Own(by any) bool {
+	if _, ok := by.(*conv); !ok { // Take needs the putter's turn
+		return false
+	}
 	c := w.c
 	c.mu.Lock()
 	defer c.mu.Unlock()

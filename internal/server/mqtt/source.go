@@ -62,7 +62,7 @@ func (src *source) Wake(any) { src.d.wake() }
 func (src *source) Disown() { src.d.disown() }
 
 // Own lets a publisher hand over a nonpersistent message, if the deliverer is idle and the client keeps up.
-func (src *source) Own() bool {
+func (src *source) Own(any) bool {
 	d := src.d
 	if !d.state.CompareAndSwap(idle, busy) {
 		return false

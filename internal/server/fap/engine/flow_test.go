@@ -220,6 +220,6 @@ func TestBreakWhileWaiting(t *testing.T) {
 type told struct{ woken chan any }
 
 func (w told) Wake(by any)                  { w.woken <- by }
-func (w told) Own() bool                    { return false }
+func (w told) Own(any) bool                 { return false }
 func (w told) Disown()                      {}
 func (w told) Take(any, []byte, int, error) {}

@@ -13,7 +13,7 @@ import (
 type noWaker struct{}
 
 func (noWaker) Wake(any)                     {}
-func (noWaker) Own() bool                    { return false }
+func (noWaker) Own(any) bool                 { return false }
 func (noWaker) Disown()                      {}
 func (noWaker) Take(any, []byte, int, error) {}
 

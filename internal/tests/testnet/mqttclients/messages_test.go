@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v5 "github.com/eclipse/paho.golang/packets"
 
@@ -222,4 +223,29 @@ func TestAFullSessionDoesNotFailPublishers(t *testing.T) {
 		c.expect("1", "2", "3", "4", "5")
 		c.expectNothing()
 	})
+}
+
+// A nonpersistent publication can be handed to a get that waits, which is then of another protocol.
+func TestAWaitingMQApplicationGetsAQoS0Publication(t *testing.T) {
+	s := newServer(t, 4)
+	conn := s.Connect()
+	defer conn.Close()
+	for _, readAhead := range []bool{false, true} {
+		sub, err := conn.Subscribe(t.Context(), mq.SubOptions{Topic: "t", ReadAhead: readAhead})
+		must(t, err)
+		c := s.dial("c")
+		for i := range 20 { // most gets wait before the publication arrives
+			got := make(chan string, 1)
+			go func() {
+				m, err := sub.Get(t.Context(), mq.GetOptions{Wait: time.Minute})
+				if err != nil {
+					m = mq.NewText(err.Error())
+				}
+				got <- string(m.Body)
+			}()
+			time.Sleep(5 * time.Millisecond)
+			c.publish("t", 0, fmt.Sprint(i))
+			equal(t, "body", <-got, i)
+		}
+	}
 }

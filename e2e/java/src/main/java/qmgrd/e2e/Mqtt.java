@@ -35,7 +35,7 @@ public final class Mqtt {
         try (JMSContext context = target.factory().createContext()) {
             context.createProducer().setProperty("color", "red").send(context.createTopic("e2e/lamps/1"), "gr\u00fcn");
         }
-        same("e2e/lamps/1 gr\u00fcn\n", outputOf(start(subscriber + " -v -C 1 -W 60")));
+        same("e2e/lamps/1 gr\u00fcn\n", outputOf(start(subscriber + " -v -C 1")));
     }
 
     private static void fromDevice(Target target, String version) throws Exception {
@@ -49,7 +49,7 @@ public final class Mqtt {
     private static void answer(Target target) throws Exception {
         try (JMSContext context = target.factory().createContext()) {
             JMSConsumer consumer = context.createConsumer(context.createTopic("e2e/ask"), "unit = 'kg'");
-            Process device = start("mosquitto_rr -V 5 -t e2e/ask -e e2e/reply -m weight -W 60 -F %D,%p"
+            Process device = start("mosquitto_rr -V 5 -t e2e/ask -e e2e/reply -m weight -F %D,%p"
                     + " -D publish correlation-data r1 -D publish user-property unit kg");
             Message request = consumer.receive(TIMEOUT);
             same("weight", bodyOf(request));
@@ -64,7 +64,7 @@ public final class Mqtt {
     }
 
     private static Process start(String command) throws Exception {
-        List<String> words = new ArrayList<>(Arrays.asList(command.split(" ")));
+        List<String> words = new ArrayList<>(Arrays.asList(("timeout 60 " + command).split(" ")));
         words.addAll(List.of("-h", "127.0.0.1", "-p", System.getProperty("mqtt.port"),
                 "-u", System.getProperty("user"), "-P", System.getProperty("password")));
         return new ProcessBuilder(words).redirectErrorStream(true).start();
