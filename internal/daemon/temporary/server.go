@@ -74,8 +74,8 @@ type Endpoints struct {
 	Host         string `json:"host"`
 	Port         int    `json:"port"`
 	ConnName     string `json:"connName"`
-	AMQP         string `json:"amqp"`
 	MQTT         string `json:"mqtt"`
+	AMQP         string `json:"amqp"`
 	HTTP         string `json:"http"`
 	Data         string `json:"data"`
 }
