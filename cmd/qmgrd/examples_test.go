@@ -49,6 +49,7 @@ func TestExamplesHaveValidFlagsAndArguments(t *testing.T) {
 			args, _, _ = strings.Cut(args, " | ")
 			root := newRoot(new(cli.Env))
 			nameArgs(root)
+			root.InitDefaultHelpCmd() // as Execute does
 			c, rest, err := root.Find(strings.Fields(args))
 			if err == nil {
 				err = c.ParseFlags(rest)
