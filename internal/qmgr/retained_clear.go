@@ -36,6 +36,9 @@ func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
 	return nil
 }
 
+// NeighborsMayReplay reports whether another queue manager can bring back a publication that is cleared only here.
+func (subs *Subscriptions) NeighborsMayReplay() bool { return subs.m.distributing() }
+
 func (subs *Subscriptions) removeBodies(f *pubsub.Filter) error {
 	u := &uow{}
 	for at := range subs.tree.AllRetained(f) {

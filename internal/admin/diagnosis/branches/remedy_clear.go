@@ -31,10 +31,12 @@ func (p *planner) clear(ctx context.Context) Remedy {
 		c, note = p.narrow(ctx, p.measure(ctx, c.pattern))
 	}
 	command, _ := naming(clearCommand, c.pattern)
-	what := counted(c.count, "retained publication")
+	what, afterwards := counted(c.count, "retained publication"), "New subscribers will not receive them."
+	if p.m.Subscriptions().NeighborsMayReplay() {
+		afterwards = "A neighbor can send its copies back; to remove those too, add SCOPE(GLOBAL) on the publisher's queue manager."
+	}
 	return Remedy{Label: "Clear " + what, Commands: []string{command},
-		Effect: fmt.Sprintf("Removes %s (%s) from %s. New subscribers will not receive them. %s%s", what, size(c.bytes),
-			p.where(c.pattern), note, p.whenUnusedGo())}
+		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s%s", what, size(c.bytes), p.where(c.pattern), afterwards, note, p.whenUnusedGo())}
 }
 
 // narrow prefers the form of the branch's topic strings, if that matches most publications of the main application and fewer of others.

@@ -23,6 +23,7 @@ func TestADeviceOnAChildReachesTheParent(t *testing.T) {
 		c := parent.resume("c").subscribe(2, " leading blank", "home/#")
 		m := c.receive()
 		equal(t, "retained", []any{m.body, m.retain, m.qos}, []any{"shut", true, 1})
+		contains(t, child.fetch("/qmgrd/branches?topic=home"), "SCOPE(GLOBAL)") // a local clear would not last
 		device.publish("home/bell", 2, "ring")
 		m = c.receive()
 		equal(t, "live", []any{m.body, m.retain, m.qos}, []any{"ring", false, 2})
