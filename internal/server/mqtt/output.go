@@ -15,6 +15,8 @@ const (
 	maxBacklog      = 256 << 10
 	// A longer payload waits for a slow client in a spool, which moves most of it to disk if memory is short.
 	spoolAbove = 64 << 10
+	// maxWrite limits one write, so that a slow client is not taken for one that has stopped reading.
+	maxWrite = 64 << 10
 )
 
 // output holds the packets that have yet to be written: first before, then payload, then pending.
@@ -141,11 +143,11 @@ func (c *conn) write() {
 // Write writes to the socket. Only the writer calls it.
 func (c *conn) Write(p []byte) (n int, err error) {
 	invariants.Blocking("writing to an MQTT client")
-	c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.started))))
 	defer c.out.writeBegan.Store(0)
-	err = c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout)))
-	if err == nil {
-		n, err = c.nc.Write(p)
+	for written := 0; n < len(p) && err == nil; n += written {
+		c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.started))))
+		_ = c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout))) // the write reports a closed socket
+		written, err = c.nc.Write(p[n:min(n+maxWrite, len(p))])
 	}
 	c.out.socketFailed = err != nil
 	return n, err

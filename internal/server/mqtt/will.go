@@ -46,9 +46,12 @@ func (s *session) publishWill() {
 		return
 	}
 	if w.user == nil || w.Delay > 0 { // its groups may have changed
-		w.user = s.e.qm.Access().ContextIdentity(s.User)
-		w.user.Admin = w.user.Admin && w.Admin
+		s.e.qm.Access().AccountFor(context.Background(), s.User) // waits briefly for the directory, which ContextIdentity does not
+		if now := s.e.qm.Access().ContextIdentity(s.User); w.user == nil || !now.GroupsUnknown {
+			w.user, now.Admin = now, now.Admin && w.Admin
+		}
 	}
+	withRecord := s.stored != nil && w.QoS > 0 // a nonpersistent will must not need disk space
 	ctx, o := context.Background(), qmgr.ConnectOptions{ApplName: s.id, ApplDesc: "MQTT will", Channel: s.Channel}
 	mq, err := s.e.qm.Subscriptions().ConnectTopicClient(ctx, *w.user, o)
 	if err == nil {
@@ -57,9 +60,9 @@ func (s *session) publishWill() {
 		if m.Expires = w.Expiry != nil; m.Expires {
 			m.Expiry = *w.Expiry
 		}
-		err = failure(mq.Publish(ctx, nil, new(messageOf(&m, s.id, new([]byte))), s.stored != nil))
+		err = failure(mq.Publish(ctx, nil, new(messageOf(&m, s.id, new([]byte))), withRecord))
 	}
-	if err == nil && s.stored != nil {
+	if err == nil && withRecord {
 		err = s.commitWithoutWill(mq)
 	}
 	if err != nil && s.e.ending.Load() {
