@@ -184,8 +184,9 @@ func TestFailedStartNeedsAttention(t *testing.T) {
 		r.pair(0, 0)
 		r.put("SYSTEM.BROKER.AGGR.CONTROL", "\x02", func(md *mqi.MD) { md.Format = "QMGDAGGR" })
 		r.restart()
-		r.contains(r.findings(), "true flow FI Failed to start")
+		r.contains(r.findings(), "{flow FI Failed to start")
+		r.equal("severe", r.examine()[0].Severe, true)
 		r.mqsc("CLEAR QLOCAL(SYSTEM.BROKER.AGGR.CONTROL); START FLOW(FI); START FLOW(FO); STOP FLOW(FO)")
-		r.equal("findings", r.findings(), "[]")
+		r.equal("findings", r.findings(), "")
 	})
 }

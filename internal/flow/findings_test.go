@@ -24,10 +24,12 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 	})
 }
 
-func (r *rig) findings() string {
+func (r *rig) examine() []diagnosis.Finding {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
-	return findingsText(diagnosis.Abridge(examiner.Examine(nil, true)))
+	return diagnosis.Abridge(examiner.Examine(nil, true))
 }
+
+func (r *rig) findings() string { return findingsText(r.examine()) }
 
 // findingsText has each finding in braces, with its effects in brackets.
 func findingsText(list []diagnosis.Finding) (text string) {

@@ -181,9 +181,9 @@ type shy struct {
 	busyFor int
 }
 
-func (x *shy) Own(any) bool {
+func (x *shy) Own(by any) bool {
 	x.busyFor--
-	return x.busyFor < 0 && x.reader.Own()
+	return x.busyFor < 0 && x.reader.Own(by)
 }
 
 // Who could not be handed the first of several is handed none of those behind it: they would overtake it.

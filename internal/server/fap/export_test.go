@@ -33,7 +33,7 @@ func (s *Server) Streams() int {
 	n := 0
 	for _, c := range all {
 		w := &waker{c: c}
-		if !w.Own() {
+		if !w.Own(&conv{}) {
 			return -1
 		}
 		n += len(c.streams.open)
@@ -45,5 +45,5 @@ func (s *Server) Streams() int {
 // Occupy keeps an idle conversation from serving its messages until release is called.
 func (s *Server) Occupy(connection [24]byte) (release func(), ok bool) {
 	w := &waker{c: s.byConnection(connection)}
-	return w.Disown, w.Own()
+	return w.Disown, w.Own(&conv{})
 }

@@ -108,14 +108,17 @@ func TestOwnAfterTheClient(t *testing.T) {
 	c := &conv{in: make(chan call, 1), k: &socket{}, deliveries: context.Background()}
 	w := &waker{c: c}
 	c.in <- call{}
-	if w.Own() {
+	if w.Own(&conv{}) {
 		t.Fatal("handed past a message of the client")
 	}
 	c.held = true // they wait for its answer
-	if !w.Own() {
+	if w.Own("a putter of another protocol") {
+		t.Fatal("handed a message that Take cannot send")
+	}
+	if !w.Own(&conv{}) {
 		t.Fatal("an MQGET that waits is handed nothing")
 	}
-	if w.Own() {
+	if w.Own(&conv{}) {
 		t.Fatal("two owners")
 	}
 }
