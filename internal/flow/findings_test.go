@@ -92,6 +92,7 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.start()
 		r.reply("A")
 		r.pass(11)
-		r.contains(r.findings(), "{flow FI Flow stopped use START FLOW('FI') [{aggregation T No fan-in", "{queue F.REPLY No consumer depth 1 of 999999999}]}")
+		r.contains(r.findings(), "{flow FI Flow stopped use START FLOW('FI') [{aggregation T No fan-in",
+			"{queue F.REPLY No consumer depth 1 of 999999999}]}")
 	})
 }

@@ -117,10 +117,12 @@ func ofStore(name string, st store.Stats, putRefused bool) (list []Finding) {
 	case putRefused, NoSpaceForPuts(st):
 		list = append(list, newFinding(true, kind, name, diskFull, "there is no room for puts; "+remedy))
 	case st.SpaceForPuts < st.SpaceWarning:
-		list = append(list, newFinding(false, kind, name, "Disk nearly full", fmt.Sprintf("about %d MB are left for puts; %s", st.SpaceForPuts/megabyte, remedy)))
+		list = append(list, newFinding(false, kind, name, "Disk nearly full", fmt.Sprintf("about %d MB are left for puts; %s",
+			st.SpaceForPuts/megabyte, remedy)))
 	}
 	if st.Damaged > 0 {
-		list = append(list, newFinding(true, kind, name, "Damaged data", fmt.Sprintf("%d of the stored records cannot be read; see the error log", st.Damaged)))
+		list = append(list, newFinding(true, kind, name, "Damaged data",
+			fmt.Sprintf("%d of the stored records cannot be read; see the error log", st.Damaged)))
 	}
 	return list
 }

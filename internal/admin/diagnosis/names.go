@@ -125,5 +125,6 @@ func WithoutListener(m *qmgr.Manager) []Finding {
 	if !hasChannel(m, "SVRCONN", "RCVR", "CLUSRCVR") {
 		return nil
 	}
-	return []Finding{newFinding(false, "queue manager", m.Name(), "No listener", "no client or sender can reach its channels; run START LISTENER, and see qmgrd status")}
+	return []Finding{newFinding(false, "queue manager", m.Name(), "No listener",
+		"no client or sender can reach its channels; run START LISTENER, and see qmgrd status")}
 }

@@ -267,7 +267,8 @@ func (s *Scratch) startOrStop(x *Request) *attr.Reply {
 		s.Doubt("later commands are checked against the queues that the flow has open now")
 	}
 	// Starting a channel that waits for its partner leaves it as idle as it was.
-	if c.Verb == "STOP" || k.Class != objdef.ClassChannel || slices.Contains([]string{"SDR", "SVR", "RQSTR", "AMQP", "MQTT"}, objdef.ChlType(o.Def().Kind)) {
+	if c.Verb == "STOP" || k.Class != objdef.ClassChannel ||
+		slices.Contains([]string{"SDR", "SVR", "RQSTR", "AMQP", "MQTT"}, objdef.ChlType(o.Def().Kind)) {
 		s.started[k] = c.Verb == "START"
 	}
 	return command.Done("")

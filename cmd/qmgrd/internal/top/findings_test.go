@@ -28,7 +28,8 @@ func TestEveryFindingIsReachedOnASmallScreen(t *testing.T) {
 		effect := diagnosis.Finding{Kind: "queue", Name: fmt.Sprint("XQ", i), Problem: "Full", Cause: "depth 9 of 9"}
 		picture.Findings = append(picture.Findings, diagnosis.Finding{Kind: "channel", Name: fmt.Sprint("C", i), Problem: "Retrying",
 			Cause: strings.Repeat("unreachable ", 12) + fmt.Sprintf("end%d.", i), Effects: []diagnosis.Finding{effect}, Manual: "channels#tools"})
-		missing = append(missing, fmt.Sprintf("\nRetrying: channel C%d: unreachable", i), fmt.Sprintf(" end%d.\n  ↳ Full: queue XQ%[1]d: depth 9 of 9\n", i))
+		missing = append(missing, fmt.Sprintf("\nRetrying: channel C%d: unreachable", i),
+			fmt.Sprintf(" end%d.\n  ↳ Full: queue XQ%[1]d: depth 9 of 9\n", i))
 	}
 	v := fedView(&picture)
 	v.key('f')
@@ -40,7 +41,8 @@ func TestEveryFindingIsReachedOnASmallScreen(t *testing.T) {
 		}
 		v.key(keyDown)
 	}
-	if screen := screenText(v, 80, 24); len(missing) > 0 || strings.Contains(screen, "lines below") || !strings.Contains(screen, "qmgrd help channels#tools") {
+	if screen := screenText(v, 80, 24); len(missing) > 0 || strings.Contains(screen, "lines below") ||
+		!strings.Contains(screen, "qmgrd help channels#tools") {
 		t.Errorf("never shown: %q\n%s", missing, screen)
 	}
 	v.filter = "xq7"

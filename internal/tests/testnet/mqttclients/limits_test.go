@@ -83,7 +83,8 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	for i := range 60 {
 		s.dial(fmt.Sprint("stalled", i)).subscribe(0, "large")
 	}
-	testnet.Eventually(t, "the end of the unfinished packets", func() bool { return s.count("DISPLAY CHSTATUS(MQTT) CLIENTID('un*')", "STATUS") == 0 })
+	testnet.Eventually(t, "the end of the unfinished packets",
+		func() bool { return s.count("DISPLAY CHSTATUS(MQTT) CLIENTID('un*')", "STATUS") == 0 })
 	bystander.publish("large", 0, strings.Repeat("x", 4<<20), strings.Repeat("y", 4<<20))
 
 	filters := make([]string, 5001)
