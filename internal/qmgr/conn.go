@@ -59,7 +59,7 @@ type ConnectOptions struct {
 	// Broken is called when the connection is broken by STOP CONN or by Break, and must not wait; nil: nobody.
 	Broken func()
 	// Reserve, if set, waits for memory before a get reads a large message of n bytes. If the get returns data, the caller
-	// releases the memory; otherwise Reserve(0) is called.
+	// releases the memory; otherwise Reserve(0) is called. ErrHeld ends the get with that error, and the message stays queued.
 	Reserve func(n int) error
 	// ReserveAbove is the length above which Reserve is called; 0 means membudget.Large.
 	ReserveAbove int

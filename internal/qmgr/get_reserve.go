@@ -14,10 +14,11 @@ func (g *getting) mustReserve(f *found) bool {
 
 // reserve waits until the memory budget has room for a large message.
 func (g *getting) reserve(f *found) error {
-	if g.c.opt.Reserve(f.size()) != nil {
-		return g.ended(mqi.MQRC_CONNECTION_BROKEN)
+	err := g.c.opt.Reserve(f.size())
+	if err == nil || err == ErrHeld {
+		return err
 	}
-	return nil
+	return g.ended(mqi.MQRC_CONNECTION_BROKEN)
 }
 
 // endReservation leaves the reservation to the caller if the get returns data, and otherwise releases it.

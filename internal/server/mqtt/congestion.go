@@ -9,19 +9,12 @@ import (
 // All output that waits for sockets shares one limit. Near it, clients that have stopped reading are disconnected, even without a
 // keep-alive, so that they do not hold up the others.
 
-const (
-	checkInterval = 100 * time.Millisecond
-	// drainBuffer is what a spool takes while it is being written.
-	drainBuffer = 256 << 10
-)
+const checkInterval = 100 * time.Millisecond
 
 // chargeOutput brings the connection's part of memory.writing up to date. It requires c.out.mu.
 func (c *conn) chargeOutput() {
 	o := &c.out
 	total := int64(cap(o.before) + cap(o.pending) + o.taken)
-	if o.payload != nil {
-		total += int64(o.payloadCost)
-	}
 	if total != o.charged {
 		c.e.memory.writing.Add(total - o.charged)
 		o.charged = total
@@ -43,7 +36,7 @@ func (e *Engine) checkOutput() {
 	var conns []*conn
 	e.locked(func() { conns = slices.Collect(maps.Keys(e.conns)) })
 	congested, exhausted, limit := e.memory.congested(), e.memory.exhausted(), minWriteTimeout
-	if exhausted {
+	if e.memory.holdsLarge() {
 		limit = shortWriteTimeout
 	}
 	for _, c := range conns {

@@ -305,7 +305,7 @@ func (c *conn) fail(doing string, err error) error {
 // connect makes a connection to the queue manager for the client. STOP CONN on it ends the MQTT connection.
 func (c *conn) connect(reserve func(int) error) (*qmgr.TopicClient, error) {
 	o := qmgr.ConnectOptions{ApplName: c.clientID, ApplDesc: "MQTT client", Channel: c.ch.Name, ConnName: c.host, KeepsTurn: true,
-		SkipDamaged: true, Reserve: reserve, Broken: func() { c.Disconnect(portchannel.Administrator) }}
+		SkipDamaged: true, Reserve: reserve, ReserveAbove: spoolAbove, Broken: func() { c.Disconnect(portchannel.Administrator) }}
 	return c.e.qm.Subscriptions().ConnectTopicClient(c.ctx, c.user, o)
 }
 

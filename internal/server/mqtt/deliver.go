@@ -7,7 +7,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/store/spool"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
@@ -21,7 +20,7 @@ const (
 // round collects the packets and the changes that share one commit.
 type round struct {
 	packets  []byte
-	payload  *spool.Spool // ends the last packet
+	payload  *largePayload // ends the last packet
 	messages int
 
 	done     []*qmgr.Detached // gets to commit
@@ -54,6 +53,10 @@ func (d *deliverer) fetch() (more bool, err error) {
 		src := d.sources[d.next]
 		body, found, err := src.get()
 		switch {
+		case err == qmgr.ErrHeld:
+			d.awaitMemory()
+			empty++
+			continue
 		case reason(err) == mqi.MQRC_SYNCPOINT_LIMIT_REACHED && len(r.done)+d.inFlight() > 0:
 			return len(r.done) > 0, nil
 		case err != nil:
@@ -72,7 +75,7 @@ func (d *deliverer) fetch() (more bool, err error) {
 
 // deliver adds a message that has been got to the round.
 func (d *deliverer) deliver(src *source, body []byte) (err error) {
-	defer d.memory.Release()
+	defer d.releasePayload()
 	c, r := d.c, &d.round
 	stored, number := src.place.Stored()
 	var unit *qmgr.Detached
@@ -97,9 +100,7 @@ func (d *deliverer) deliver(src *source, body []byte) (err error) {
 		r.packets = append(r.packets, p.Payload...)
 		return nil
 	}
-	r.payload = spool.New(c.e.opt.Spiller)
-	r.payload.Append(p.Payload)
-	r.payload.Adopt(&d.memory)
+	r.payload = d.spoolPayload(p.Payload)
 	return nil
 }
 
@@ -133,7 +134,7 @@ func (d *deliverer) packetOf(src *source, stored, body []byte) (p packet.Publish
 func (d *deliverer) endRound() error {
 	r := &d.round
 	defer func() {
-		r.payload.Free()
+		r.payload.free()
 		*r = round{packets: r.packets[:0]}
 	}()
 	if !r.syncFirst {

@@ -40,6 +40,7 @@ type deliverer struct {
 	next    int // the source to try first
 	reader  copyReader
 	memory  membudget.Reservation
+	loading int64 // of memory.loading
 	round   round
 	resumed bool // the PUBRELs of an earlier connection have been sent again
 	stopped bool
@@ -49,7 +50,7 @@ type deliverer struct {
 func newDeliverer(c *conn) (d *deliverer, err error) {
 	d = &deliverer{c: c, s: c.session, reader: copyReader{clientID: c.clientID, version: c.version}}
 	d.state.Store(busy)
-	if d.mq, err = c.connect(func(n int) error { return d.memory.Reserve(c.ctx, n) }); err != nil {
+	if d.mq, err = c.connect(d.reservePayload); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -158,7 +159,7 @@ func (d *deliverer) close() {
 	for _, src := range d.sources {
 		src.cancel()
 	}
-	d.memory.Release()
+	d.releasePayload()
 	d.returnFlights()
 	for filter, h := range d.s.filters {
 		if d.s.filters[filter] = 0; h != 0 { // before the queue, or copies would find that deleted

@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
@@ -27,7 +29,7 @@ const (
 	closeTimeout = 2 * time.Second
 	// minWriteTimeout is how long a client with a keep-alive may at least take to read some output.
 	minWriteTimeout = 60 * time.Second
-	// shortWriteTimeout replaces it while output has used up its memory.
+	// shortWriteTimeout replaces it while deliveries wait for memory.
 	shortWriteTimeout = 5 * time.Second
 	// Each part of a large packet must arrive within minReadTimeout, and a second more for each minReadRate bytes.
 	minReadTimeout = 60 * time.Second
@@ -55,6 +57,9 @@ type memory struct {
 
 	arriving membudget.Quota // packets beyond the reader's buffer
 
+	loading    *semaphore.Weighted // large payloads between their get and their spool
+	maxLoading int64
+
 	writing    atomic.Int64 // output that waits for sockets
 	maxWriting int64
 	watched    atomic.Bool // Engine.checkOutput is due
@@ -62,6 +67,8 @@ type memory struct {
 
 func (m *memory) init() {
 	m.maxState, m.arriving.Size, m.maxWriting = membudget.Limit()/2, membudget.Limit()/8, membudget.Limit()/32
+	m.maxLoading = membudget.Limit() / 32
+	m.loading = semaphore.NewWeighted(m.maxLoading)
 }
 
 // take charges n bytes to state if they are available.
@@ -76,7 +83,10 @@ func (m *memory) take(n int64) bool {
 // congested reports whether clients that read slowly hold so much that each gets only one message at a time.
 func (m *memory) congested() bool { return m.writing.Load() > m.maxWriting }
 
-// exhausted reports whether deliveries must wait.
+// holdsLarge reports whether large payloads must wait.
+func (m *memory) holdsLarge() bool { return m.writing.Load() > 3*m.maxWriting }
+
+// exhausted reports whether all deliveries must wait.
 func (m *memory) exhausted() bool { return m.writing.Load() > 4*m.maxWriting }
 
 func filterCost(filter string) int64 { return subscriptionCost + textCost*int64(len(filter)) }

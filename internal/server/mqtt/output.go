@@ -6,15 +6,12 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
-	"github.com/qmgrd/qmgrd/internal/store/spool"
 )
 
 const (
 	// Deliveries wait while deliveryBacklog bytes are unwritten, and the connection stops reading at maxBacklog.
 	deliveryBacklog = 64 << 10
 	maxBacklog      = 256 << 10
-	// A longer payload waits for a slow client in a spool, which moves most of it to disk if memory is short.
-	spoolAbove = 64 << 10
 	// maxWrite limits one write, so that a slow client is not taken for one that has stopped reading.
 	maxWrite = 64 << 10
 )
@@ -23,7 +20,7 @@ const (
 type output struct {
 	mu      invariants.Mutex
 	before  []byte
-	payload *spool.Spool // stays set while it is being written
+	payload *largePayload // stays set while it is being written
 	pending []byte
 	writer  chan struct{} // not nil while a goroutine is writing; closed when it ends
 	closed  bool          // further packets are dropped
@@ -32,8 +29,8 @@ type output struct {
 	reader    chan struct{} // closed when output has been taken, if the reader waits for that
 	deliverer *deliverer    // woken then
 
-	taken, payloadCost int   // the memory of what is being written, and of payload
-	charged            int64 // to memory.writing
+	taken   int   // the memory of what is being written
+	charged int64 // to memory.writing
 
 	writeBegan   atomic.Int64 // how long after the connection's start the current write began; 0 if there is none
 	socketFailed bool         // it belongs to the writer
@@ -74,15 +71,14 @@ func (c *conn) flush() {
 }
 
 // sendSpooled queues packets, the last of which ends with a spool. There is one spool at a time, because hasSpace is false meanwhile.
-func (c *conn) sendSpooled(packets []byte, payload *spool.Spool) {
+func (c *conn) sendSpooled(packets []byte, payload *largePayload) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
 	if c.out.closed {
-		payload.Free()
+		payload.free()
 		return
 	}
 	c.out.before, c.out.payload, c.out.pending = append(c.out.pending, packets...), payload, nil
-	c.out.payloadCost = payload.Uncounted() + drainBuffer
 	c.chargeOutput()
 	c.startWriter()
 }
@@ -118,19 +114,20 @@ func (c *conn) hasSpace(staged int, d *deliverer) bool {
 
 func (c *conn) write() {
 	var data []byte
-	var payload *spool.Spool
+	var payload *largePayload
 	for {
 		if data, payload = c.takePending(data[:0], payload != nil); data == nil {
 			return
 		}
 		_, err := c.Write(data)
 		if payload != nil && err == nil {
-			err = payload.Drain(c)
+			err = payload.spool.Drain(c)
 			if err != nil && !c.out.socketFailed {
 				c.abort(err)
 			}
 		}
-		if payload.Free(); err != nil {
+		payload.free()
+		if err != nil {
 			c.dropOutput()
 		}
 		// After other errors the reader finds that the peer has gone, once it has read the peer's last packets.
@@ -157,13 +154,13 @@ func (c *conn) dropOutput() {
 	o := &c.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.payload.Free()
+	o.payload.free()
 	o.closed, o.before, o.payload, o.pending = true, nil, nil, nil
 	c.chargeOutput()
 }
 
 // takePending swaps the next output for an empty buffer. If there is none, it returns nil and the writer must end.
-func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *spool.Spool) {
+func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *largePayload) {
 	o := &c.out
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -47,6 +47,9 @@ func (s *Spool) Len() int { return len(s.chunks)*chunkSize + len(s.tail) }
 // Uncounted returns the memory of the unfinished chunk. An owner of many spools must count it against the budget.
 func (s *Spool) Uncounted() int { return cap(s.tail) }
 
+// SpillFailed reports whether data beyond the limit is in memory, because the disk had no space for it.
+func (s *Spool) SpillFailed() bool { return s.excess }
+
 // Append adds a copy of p.
 func (s *Spool) Append(p []byte) {
 	for len(p) > 0 {

@@ -104,9 +104,7 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	s.WaitLog("AMQ9513E", "half of the queue manager's memory")
 	bystander.publish("ok", 1, "m")
 	bystander.expect("m")
-	if peak := s.PeakMemory(); peak > budget>>20*3/2 && testtier.Stride(2) == 1 {
-		t.Errorf("the queue manager took %d MiB", peak)
-	}
+	s.checkPeakMemory(budget)
 	s.MQSC("STOP CHANNEL(MQTT) STATUS(INACTIVE)")
 	equal(t, "filters once the others have gone", granted("next"), 5000)
 }
@@ -121,9 +119,47 @@ func TestStalledClientsCannotTakeAllMemory(t *testing.T) {
 	}
 	p := s.dial("p").subscribe(1, "ok")
 	p.publish("large", 0, strings.Repeat("x", 3<<20), strings.Repeat("y", 3<<20), strings.Repeat("z", 3<<20))
+	for i := range 200 { // the stalled clients are disconnected some at a time, and these must not wait for that
+		p.publish("ok", byte(i%2), "m")
+		p.expect("m")
+	}
+	if left := s.count("DISPLAY CHSTATUS(MQTT) CLIENTID('stalled*')", "STATUS"); left < clients/2 {
+		t.Errorf("short messages waited until only %d stalled clients were left", left)
+	}
 	s.WaitLog("AMQ9259E")
 	p.publish("ok", 1, "m")
 	p.expect("m")
+}
+
+func TestALargePayloadReachesManyClientsWithinTheBudget(t *testing.T) {
+	testtier.Long(t)
+	const budget = 128 << 20
+	s := startServer(t, "QM", 4, testnet.Options{Process: true, Env: []string{fmt.Sprint("GOMEMLIMIT=", budget)}})
+	firmware, results := strings.Repeat("x", 2<<20), make(chan error, 200)
+	for i := range cap(results) {
+		c := s.dial(fmt.Sprint("device", i)).subscribe(1, "firmware")
+		go func() {
+			m, err := c.read()
+			if err == nil && m.body != firmware {
+				err = fmt.Errorf("device %d got another payload, of %d bytes", i, len(m.body))
+			}
+			results <- err
+		}()
+	}
+	s.dial("p").publish("firmware", 1, firmware)
+	for range cap(results) {
+		must(t, <-results)
+	}
+	s.checkPeakMemory(budget)
+}
+
+// checkPeakMemory allows for the program file, which is outside the budget. The race detector has memory of its own.
+func (s *server) checkPeakMemory(budget int) {
+	peak := s.PeakMemory()
+	s.t.Logf("the queue manager took %d MiB", peak)
+	if peak > budget>>20*3/2 && testtier.Stride(2) == 1 {
+		s.t.Errorf("that is too much for a budget of %d MiB", budget>>20)
+	}
 }
 
 func TestPurgeEndsASessionWhoseClientHasReturned(t *testing.T) {
