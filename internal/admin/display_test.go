@@ -221,6 +221,7 @@ func TestListeners(t *testing.T) {
 // fakePrograms stands in for the programs of services.
 type fakePrograms struct{ last hosted.ServiceSpec }
 
+func (*fakePrograms) Lacks(hosted.ServiceSpec) bool             { return false }
 func (p *fakePrograms) Start(s hosted.ServiceSpec) (int, error) { p.last = s; return 4711, nil }
 func (p *fakePrograms) Stop(s hosted.ServiceSpec) error {
 	ended := p.last.Ended

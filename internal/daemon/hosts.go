@@ -38,3 +38,4 @@ func (n noListeners) Start(string, string, int) (string, error) { return "", n.w
 func (n noListeners) Stop(string) error                         { return n.why }
 func (n noServices) Start(hosted.ServiceSpec) (int, error)      { return 0, n.why }
 func (n noServices) Stop(hosted.ServiceSpec) error              { return n.why }
+func (noServices) Lacks(hosted.ServiceSpec) bool                { return true }

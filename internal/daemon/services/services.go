@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -178,6 +179,20 @@ func (h *Host) Stop(s hosted.ServiceSpec) error {
 		h.mu.Unlock()
 	}()
 	return nil
+}
+
+// Lacks looks for STARTCMD where Start would.
+func (h *Host) Lacks(s hosted.ServiceSpec) bool {
+	env, err := h.environment()
+	if err != nil {
+		return false // Start reports the error
+	}
+	prog := strings.TrimSpace(h.replaceInserts(s.StartCmd, s.Name, env))
+	if strings.Contains(prog, "/") && !filepath.IsAbs(prog) {
+		prog = filepath.Join(h.dir, prog)
+	}
+	_, err = exec.LookPath(prog)
+	return errors.Is(err, os.ErrNotExist) || errors.Is(err, exec.ErrNotFound)
 }
 
 func (h *Host) command(s hosted.ServiceSpec, prog, arg string) (*exec.Cmd, error) {

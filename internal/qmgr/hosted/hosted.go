@@ -27,6 +27,8 @@ type ListenerHost interface {
 type ServiceHost interface {
 	Start(s ServiceSpec) (pid int, err error)
 	Stop(s ServiceSpec) error
+	// Lacks reports whether the host is sure that it has no file for StartCmd.
+	Lacks(s ServiceSpec) bool
 }
 
 // ServiceSpec is a SERVICE definition with the queue manager's inserts replaced. The host replaces the others.
@@ -75,6 +77,7 @@ type Status struct {
 	Address string // of a listener
 	Started time.Time
 	Failure string // why a listener could not bind, until it does or is stopped
+	BuiltIn bool   // the service runs without a program
 }
 
 const (

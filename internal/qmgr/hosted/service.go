@@ -2,6 +2,7 @@ package hosted
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -13,21 +14,39 @@ import (
 
 var errServiceRuns = errors.New("it is already active")
 
-// MQTTService is the service that runs MQTT channels in IBM MQ. Here it only shows as running, whatever its commands are.
+// MQTTService is the service that runs MQTT channels in IBM MQ.
 const MQTTService = "SYSTEM.MQXR.SERVICE"
 
 const noPrograms = "this queue manager cannot start programs"
 
+// mqttScript matches the STARTCMD of IBM's MQTTService, after any directory or insert.
+var mqttScript = regexp.MustCompile(`(?i)(^|[/\\+])runMQXRService\.(sh|bat)\s*$`)
+
+// IsBuiltIn reports whether a service stands for the queue manager's own MQTT channels, and so runs neither of its commands.
+// An active service stays what it was at its start, even if it is altered.
+func (s *Supervisor) IsBuiltIn(o Object) bool {
+	if o.Def == nil || o.Name != MQTTService {
+		return false
+	}
+	if status, active := o.Status(); active {
+		return status.BuiltIn
+	}
+	program := o.Get("STARTCMD")
+	return objdef.Blank(program) || mqttScript.MatchString(program) && (s.Services == nil || s.Services.Lacks(s.spec(o, 0)))
+}
+
 // StartService runs START SERVICE.
 func (s *Supervisor) StartService(c *attr.Command, o Object) *attr.Reply {
+	run := s.runService
 	switch {
-	case o.Name == MQTTService:
+	case s.IsBuiltIn(o):
+		run = s.runBuiltIn
 	case objdef.Blank(o.Get("STARTCMD")):
 		return command.Failed(mqi.MQRCCF_SERVICE_NAME_ERROR, command.MsgServiceFailed, o.Name, "STARTCMD is blank")
 	case s.Services == nil:
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, noPrograms)
 	}
-	switch err := s.runService(o); {
+	switch err := run(o); {
 	case errors.Is(err, errServiceRuns):
 		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_RUNNING, command.MsgServiceActive)
 	case err != nil:
@@ -38,12 +57,12 @@ func (s *Supervisor) StartService(c *attr.Command, o Object) *attr.Reply {
 
 // StopService runs STOP SERVICE. The host ends a server that has no STOPCMD.
 func (s *Supervisor) StopService(c *attr.Command, o Object) *attr.Reply {
+	if s.IsBuiltIn(o) {
+		return stopBuiltIn(c, o)
+	}
 	o.used.Store(true)
 	switch {
-	case o.Name == MQTTService && o.rename(running, stopping):
-		o.reset()
-		return nil
-	case o.Name == MQTTService, o.Get("SERVTYPE") == "SERVER" && !o.rename(running, stopping):
+	case o.Get("SERVTYPE") == "SERVER" && !o.rename(running, stopping):
 		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle)
 	case s.Services == nil:
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, noPrograms)
@@ -57,17 +76,24 @@ func (s *Supervisor) StopService(c *attr.Command, o Object) *attr.Reply {
 
 // AutostartService starts a service if its CONTROL says so. A failure is logged.
 func (s *Supervisor) AutostartService(o Object) {
-	if s.Services == nil || !o.startsWithQMgr() || objdef.Blank(o.Get("STARTCMD")) && o.Name != MQTTService {
+	if s.Services == nil || !o.startsWithQMgr() {
 		return
 	}
-	if err := s.runService(o); err != nil {
+	var err error
+	switch {
+	case s.IsBuiltIn(o):
+		err = s.runBuiltIn(o)
+	case !objdef.Blank(o.Get("STARTCMD")):
+		err = s.runService(o)
+	}
+	if err != nil {
 		s.Log.Error().Err(err).Str("service", o.Name).Msg("service not started")
 	}
 }
 
 // ShutDownService stops a service with CONTROL(QMGR): a running server, or a command that was started and has a STOPCMD.
 func (s *Supervisor) ShutDownService(o Object) {
-	if s.Services == nil || !o.used.Load() || o.Get("CONTROL") != "QMGR" || o.Name == MQTTService {
+	if s.Services == nil || !o.used.Load() || o.Get("CONTROL") != "QMGR" || s.IsBuiltIn(o) {
 		return
 	}
 	if _, active := o.Status(); active || o.Get("SERVTYPE") == "COMMAND" && !objdef.Blank(o.Get("STOPCMD")) {
@@ -77,15 +103,25 @@ func (s *Supervisor) ShutDownService(o Object) {
 	}
 }
 
+func (s *Supervisor) runBuiltIn(o Object) error {
+	wasStopped := o.move(stopped, Status{State: running, Started: s.Clock.Now(), BuiltIn: true})
+	if !wasStopped {
+		return errServiceRuns
+	}
+	return nil
+}
+
+func stopBuiltIn(c *attr.Command, o Object) *attr.Reply {
+	wasRunning := o.move(running, Status{})
+	if !wasRunning {
+		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle)
+	}
+	return nil
+}
+
 // runService starts the program. A server is watched; a command is forgotten once it runs.
 func (s *Supervisor) runService(o Object) error {
 	o.used.Store(true)
-	if o.Name == MQTTService {
-		if !o.move(stopped, Status{State: running, Started: s.Clock.Now()}) {
-			return errServiceRuns
-		}
-		return nil
-	}
 	spec := s.spec(o, 0)
 	if !spec.Server {
 		_, err := s.Services.Start(spec)

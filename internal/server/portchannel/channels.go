@@ -34,7 +34,7 @@ type Options struct {
 type Protocol struct {
 	Type    string // CHLTYPE
 	Service string // that scripts for IBM MQ start first; STOP SERVICE stops the channels
-	// Hosted says that the executor keeps the state of Service. While that runs, a new channel starts at once.
+	// Hosted says that the executor keeps the state of Service. While that runs without a program, a new channel starts at once.
 	Hosted bool
 
 	NewClient func(ch *Channel, d *objdef.Def, nc net.Conn) Client

@@ -28,7 +28,7 @@ func (s *Set) Commands() []executor.Command {
 	return []executor.Command{onChannel("START", s.startCommand), onChannel("STOP", s.stopCommand), onChannel("PURGE", s.purgeCommand)}
 }
 
-// ServiceCommands returns the handlers for the services of all protocols. None of those runs a program.
+// ServiceCommands returns the handlers for the services of all protocols.
 func ServiceCommands(sets ...*Set) []executor.Command {
 	onService := func(verb string, run func(*Set, *executor.Request) *attr.Reply) executor.Command {
 		return executor.Command{Verb: verb, Object: "SERVICE", Run: func(r *executor.Request) *attr.Reply {
@@ -50,17 +50,21 @@ func (s *Set) startService(r *executor.Request) *attr.Reply {
 	return replyTo(r, nil)
 }
 
-// stopService also stops the channels that START CHANNEL has started without the service.
+// stopService also stops the channels that START CHANNEL has started without the service. A user's own program leaves them alone.
 func (s *Set) stopService(r *executor.Request) *attr.Reply {
 	if s.protocol.Hosted {
-		if reply := r.Builtin(); reply.Failed() && (reply.RC != mqi.MQRCCF_SERVICE_STOPPED || s.Listening() == 0) {
+		service := s.qm.Lookup(objdef.ClassService, s.protocol.Service)
+		builtIn := service != nil && s.qm.Supervisor().IsBuiltIn(service.Hosted())
+		reply := r.Builtin()
+		if !builtIn || reply.Failed() && (reply.RC != mqi.MQRCCF_SERVICE_STOPPED || s.Listening() == 0) {
 			return reply
 		}
 	}
 	return replyTo(r, s.stopAll())
 }
 
-// startWithService starts a new channel if its service runs. It runs in a hook, so it must not wait.
+// startWithService starts a new channel if the built-in service runs; a user's own program may need the port.
+// It runs in a hook, so it must not wait.
 func (s *Set) startWithService(d *objdef.Def) {
 	service := s.qm.Lookup(objdef.ClassService, s.protocol.Service)
 	if !s.protocol.Hosted || service == nil || strings.HasPrefix(d.Name, "SYSTEM.DEF.") {
@@ -68,7 +72,7 @@ func (s *Set) startWithService(d *objdef.Def) {
 	}
 	start := func() {
 		defer s.control.Unlock()
-		if _, runs := service.RunStatus(); runs && s.running && s.portOf(d.Name) == nil && s.definition(d.Name) != nil {
+		if status, _ := service.RunStatus(); status.BuiltIn && s.running && s.portOf(d.Name) == nil && s.definition(d.Name) != nil {
 			s.qm.SubmitState(s.startedRecord(d.Name, true))
 			s.resume(d.Name)
 		}
