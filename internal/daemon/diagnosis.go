@@ -12,7 +12,11 @@ import (
 )
 
 func (d *daemon) examiner() *diagnosis.Examiner {
-	return &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows}
+	e := &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows}
+	for _, set := range d.ownPorts {
+		e.Ports = append(e.Ports, set)
+	}
+	return e
 }
 
 func (d *daemon) newInquiries() *inquiry.Service {

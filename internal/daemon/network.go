@@ -28,6 +28,15 @@ func (n network) Channels() (list []api.TopChannel) {
 	return list
 }
 
+func (n network) PortChannels() (list []api.TopChannel) {
+	for _, set := range n.d.ownPorts {
+		set.Traffic(func(channel, status string, messages int64) {
+			list = append(list, api.TopChannel{Name: channel, Type: set.Type(), Status: status, Messages: uint64(messages)})
+		})
+	}
+	return list
+}
+
 func (n network) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error) {
 	return n.d.channels.Trace(ctx, c, target, wait)
 }

@@ -35,6 +35,9 @@ const (
 	unavailable   = "Unavailable"
 )
 
+// NotListening is the problem of an AMQP or MQTT channel that could not open its port.
+const NotListening = "Not listening"
+
 // Finding is one problem.
 type Finding struct {
 	Severe  bool   `json:"severe"` // messages are being refused or cannot move

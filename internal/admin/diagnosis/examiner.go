@@ -14,6 +14,7 @@ type Examiner struct {
 	Clusters Clusters
 	PubSub   PubSub
 	Flows    Flows
+	Ports    []Source // the AMQP channels and the MQTT channels
 }
 
 // Source is a feature that has findings of its own.
@@ -63,7 +64,7 @@ func (e *Examiner) stoppedReaders() map[string]string {
 }
 
 func (e *Examiner) ofFeatures(admin bool, stoppedReaders func() map[string]string) (list []Finding) {
-	for _, source := range []Source{e.Clusters, e.PubSub} {
+	for _, source := range append([]Source{e.Clusters, e.PubSub}, e.Ports...) {
 		if source != nil {
 			list = append(list, source.Findings(admin)...)
 		}

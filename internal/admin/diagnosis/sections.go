@@ -20,6 +20,7 @@ var sectionOfProblem = map[string]string{
 	expired:       "docs/message-loss.md#discards",
 	undelivered:   "docs/channels.md#undeliverable-messages",
 	removedEarly:  "docs/reference/topic-tree.md#memory",
+	NotListening:  "docs/reference/commands.md#what-top-reports",
 	diskFull:      "docs/robustness.md#a-full-disk",
 	uncommitted:   "docs/reference/mqi.md#units-of-work",
 

@@ -99,6 +99,7 @@ type Channel struct {
 	// Under Set.mu.
 	port    *port                    // nil while the channel is stopped
 	unbound string                   // why it could not listen again after a restart, until it does or is stopped
+	failure error                    // likewise, but also after START CHANNEL, which is not tried again
 	clients map[Client]chan struct{} // closed when Serve has returned
 }
 
@@ -212,12 +213,14 @@ func (s *Set) listen(d *objdef.Def) error {
 		if s.unboundReason(ch) == "" { // retries do not fill the log
 			s.qm.Log().Error().Str(obs.FieldAMQ, "AMQ9218E").Str("channel", name).Err(err).Msgf("%s channel %s cannot bind %s", s.Type(), name, addr)
 		}
-		return fmt.Errorf("cannot listen on %s: %w", addr, err)
+		err = fmt.Errorf("cannot listen on %s: %w", addr, err)
+		s.locked(func() { ch.failure = err })
+		return err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	s.locked(func() {
-		ch.unbound = ""
+		ch.unbound, ch.failure = "", nil
 		ch.port = &port{addr: addr, started: s.qm.Clock().Now(), close: func() {
 			cancel()
 			l.Close()

@@ -183,7 +183,7 @@ func (s *Set) stop(ch *Channel) (wasRunning bool, err error) {
 	s.control.Lock()
 	defer s.control.Unlock()
 	wasRunning = s.closePort(ch) || s.unboundReason(ch) != ""
-	s.locked(func() { ch.unbound = "" })
+	s.locked(func() { ch.unbound, ch.failure = "", nil })
 	s.disconnect(ch, "", "", Stopped)
 	return wasRunning, s.qm.SubmitState(s.startedRecord(ch.Name, false)).Wait(context.Background())
 }

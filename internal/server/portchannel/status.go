@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // StatusRows returns the rows for DISPLAY CHSTATUS: one for each channel or, with CLIENTID or CONNAME, for each client.
@@ -86,6 +88,40 @@ func (s *Set) clientRow(ch *Channel, c Status) map[string]string {
 // matches applies a command's CLIENTID and CONNAME, either of which may be blank.
 func (c Status) matches(clientID, host string) bool {
 	return (clientID == "" || c.LoggedIn && Matches(clientID, c.ClientID)) && (Matches(host, c.Host) || executor.SameHost(host, c.Host))
+}
+
+// Traffic calls fn with the STATUS of each channel that has one, and the number of messages that it has received and sent.
+func (s *Set) Traffic(fn func(channel, status string, messages int64)) {
+	for _, ch := range s.allChannels() {
+		status := "STOPPED"
+		if s.IsListening(ch.Name) {
+			status = "RUNNING"
+		}
+		if s.definition(ch.Name) != nil {
+			fn(ch.Name, status, ch.Received.Load()+ch.Sent.Load())
+		}
+	}
+}
+
+// Findings reports the channels that could not open their ports. Only an administrator sees the error.
+func (s *Set) Findings(admin bool) (list []diagnosis.Finding) {
+	for _, ch := range s.allChannels() {
+		var failure error
+		s.locked(func() { failure = ch.failure })
+		if failure == nil {
+			continue
+		}
+		cause, next := "the error log has the cause", "check PORT and LOCLADDR, then run START CHANNEL"
+		if admin {
+			cause = failure.Error()
+		}
+		if s.unboundReason(ch) != "" {
+			next = "it is tried again every " + hosted.RetryInterval.String()
+		}
+		list = append(list, diagnosis.Finding{Severe: true, Kind: "channel", Name: ch.Name, Problem: diagnosis.NotListening,
+			Cause: cause + "; " + next})
+	}
+	return list
 }
 
 // Samples emits the channels' metrics.

@@ -21,6 +21,8 @@ import (
 // Network is what the daemon offers of its message channels and listeners.
 type Network interface {
 	Channels() []api.TopChannel
+	// PortChannels returns the AMQP and MQTT channels that have a status.
+	PortChannels() []api.TopChannel
 	Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error)
 	View(ctx context.Context, id auth.Identity, seconds int) (*netview.View, error)
 	// Listen binds an address until ctx ends or EndListeners is called. It calls bound once the address is bound.

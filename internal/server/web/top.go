@@ -48,6 +48,9 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 		t.Members = group.Sent()
 	}
 	t.Findings = s.diagnose(r, status, t.Channels, status.NativeHA)
+	if s.opt.Network != nil { // these have findings of their own
+		t.Channels = append(t.Channels, s.opt.Network.PortChannels()...)
+	}
 	exchange.WriteJSON(w, http.StatusOK, &t)
 	return nil
 }

@@ -53,7 +53,7 @@ type TopTopic struct {
 // TopMember is another member of the queue-sharing group.
 type TopMember = backend.Sent
 
-// TopChannel is a message channel.
+// TopChannel is a message channel, or an AMQP or MQTT channel. Those count the messages of both directions, and no batches or failures.
 type TopChannel struct {
 	Name     string `json:"name"`
 	Type     string `json:"type"`
