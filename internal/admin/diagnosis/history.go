@@ -35,7 +35,7 @@ func (f Finding) IsPast() bool {
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 	listed := map[string]int{}
-	for _, t := range m.Discards().Refusals() {
+	for _, t := range byCause(m.Discards().Refusals()) {
 		if t.Code == 0 { // a missing trigger message, which the queue's finding explains
 			continue
 		}
@@ -48,7 +48,7 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		}
 		f.Kind, f.Name = "object", cmp.Or(t.Object, m.Name())
 		listed[f.Problem]++
-		call := fmt.Sprintf("%s by %s", t.Call, cmp.Or(t.Application, unnamed))
+		call := fmt.Sprintf("%s by %s", t.Call, t.Application)
 		if t.Call == discard.Copy {
 			call = "the copy for " + t.Application
 		} else if t.Reason == discard.PartnerRefused {
@@ -65,6 +65,30 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		list = append(list, f)
 	}
 	return list
+}
+
+// byCause joins the tallies that differ only in their application, because an MQTT or AMQP client may have a new id for each
+// connection. The latest tally comes first, in the argument and in the result.
+func byCause(all []discard.Tally) (joined []discard.Tally) {
+	index, applications := map[discard.Tally]int{}, map[int][]string{}
+	for _, t := range all {
+		cause := discard.Tally{Decision: t.Decision, Detail: t.Detail}
+		if t.Call != discard.Copy && t.Reason != discard.PartnerRefused { // these name no application
+			cause.Application = ""
+		}
+		i, known := index[cause]
+		if known {
+			joined[i].Count += t.Count
+		} else {
+			i = len(joined)
+			index[cause], joined = i, append(joined, t)
+		}
+		applications[i] = append(applications[i], cmp.Or(t.Application, unnamed))
+	}
+	for i := range joined {
+		joined[i].Application = Some(applications[i])
+	}
+	return joined
 }
 
 // whyRefused explains a refusal from the present definitions.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
@@ -137,18 +138,31 @@ func (c *conn) admit(hello *packet.Connect) error {
 	return nil
 }
 
-// refuse logs the cause, unless the queue manager has, and returns the report.
+// refuse logs and counts the cause, unless the queue manager has, and returns the report.
 func (c *conn) refuse(cause, report error) error {
 	if r, ok := errors.AsType[*portchannel.Refusal](cause); ok {
 		c.warn(r.ID, "was refused: %v", r.Err)
+		var code int32 = mqi.MQRC_CHANNEL_NOT_AVAILABLE
+		if errors.Is(report, errNotAuthorized) {
+			code = mqi.MQRC_NOT_AUTHORIZED
+		}
+		c.countRefusal(code, r.Error())
 	}
 	return report
 }
 
 // deny refuses an identified client for lack of authority.
 func (c *conn) deny(format string, a ...any) error {
-	c.warn("AMQ5540E", "was refused as client %q: "+format, append([]any{c.clientID}, a...)...)
+	cause := fmt.Sprintf(format, a...)
+	c.warn("AMQ5540E", "was refused as client %q: %s", c.clientID, cause)
+	c.countRefusal(mqi.MQRC_NOT_AUTHORIZED, cause)
 	return errNotAuthorized
+}
+
+// countRefusal adds the login to the recent refusals, which qmgrd top reports.
+func (c *conn) countRefusal(code int32, cause string) {
+	d := discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: c.ch.Name, Application: c.clientID}
+	c.e.qm.Discards().Refused(d, cause)
 }
 
 // postpone refuses an identified client for an error that may pass.

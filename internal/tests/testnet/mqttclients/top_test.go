@@ -1,6 +1,7 @@
 package mqttclients_test
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -43,4 +44,27 @@ func TestTopReportsAPortInUse(t *testing.T) {
 	s.WaitTop(finding, "in use", "run START CHANNEL")
 	s.MQSC(setup, portOf(s.addr))
 	s.wantNoChannelFinding()
+}
+
+func TestTopHasOneFindingForEachCauseOfRefusals(t *testing.T) {
+	s := newServer(t, 5)
+	for _, attributes := range []string{"MCAUSER('stranger')", "MCAUSER(' ')", "JAASCFG('login')"} {
+		s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) %s", attributes)
+		for i := range 6 {
+			s.wantDenial(hello{})
+			s.wantDenial(hello{id: fmt.Sprint(attributes, i)})
+		}
+	}
+	s.MQSC(setup, portOf(s.addr))
+	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB)")
+	s.version = 4
+	for range 12 {
+		c := s.connect(hello{})
+		c.write(c.publishPacket(message{topic: "t", qos: 1, id: 1}))
+		c.awaitEnd()
+	}
+	s.WaitTop("user stranger has neither PUB nor SUB", "the channel has JAASCFG", "object t Refused with 2035")
+	if top := s.fetch("/qmgrd/top"); strings.Count(top, "Refused with") != 4 || strings.Count(top, "count 12,") != 4 {
+		t.Error(top)
+	}
 }
