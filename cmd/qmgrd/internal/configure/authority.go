@@ -236,7 +236,8 @@ func (t *authTarget) unknownEntities(ctx context.Context) (unknown []string) {
 		return nil // this administrator may not read the password file
 	}
 	for _, name := range t.users {
-		if _, err := user.Lookup(name); err != nil && !slices.ContainsFunc(own, func(u auth.User) bool { return u.Name == name }) {
+		_, err := user.Lookup(name)
+		if err != nil && !slices.ContainsFunc(own, func(u auth.User) bool { return u.Name == name }) && !t.isMCAUser(ctx, name) {
 			unknown = append(unknown, "user "+name)
 		}
 	}
@@ -247,6 +248,15 @@ func (t *authTarget) unknownEntities(ctx context.Context) (unknown []string) {
 		}
 	}
 	return unknown
+}
+
+// isMCAUser reports whether a channel or a CHLAUTH record has the user as its MCAUSER.
+func (t *authTarget) isMCAUser(ctx context.Context, name string) bool {
+	type row struct{ MCAUser string }
+	return slices.ContainsFunc([]string{"channel", "chlauth"}, func(kind string) bool {
+		rows, err := api.Display[row](ctx, t.cl, mqsc.JSONCommand{Qualifier: kind, Name: "*", ResponseParameters: []string{"mcauser"}})
+		return err == nil && slices.Contains(rows, row{name})
+	})
 }
 
 // unknownObject names the profile if it is the full name of an object that is not defined.
