@@ -37,8 +37,9 @@ func (c *clusters) hostedBy(member pubsub.Peer) (digests []uint64) {
 func (e *Engine) loadMembers() error {
 	c := &e.clusters
 	c.coverage, c.hosts, c.epochs = routing.Coverage{}, map[pubsub.Peer][]uint64{}, map[pubsub.Peer]hierarchy.Epoch{}
+	c.known = map[pubsub.Peer]knownMember{}
 	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, hostsKey, c.hosts), loadByMember(e, epochKey, c.epochs),
-		e.loadExchanges())
+		loadByMember(e, knownKey, c.known), e.loadExchanges())
 }
 
 func memberKey(prefix string, member pubsub.Peer) []byte {

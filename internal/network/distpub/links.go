@@ -22,7 +22,6 @@ import (
 type link struct {
 	proxysub.Link
 	generation string               // changes when the relation or the cluster member is a new one
-	since      hierarchy.Epoch      // in which it was created
 	reported   bool                 // a complete snapshot has arrived
 	members    int                  // see proxysub.Update
 	probed     []pubsub.Pattern     // the probes that it has confirmed
@@ -37,7 +36,7 @@ type link struct {
 const reminderLifetime = int32(2 * hierarchy.MaxReminder / (time.Second / 10))
 
 func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
-	l, x := &link{generation: generation, since: e.relations.state.Epoch}, e.exchanges.with(peer)
+	l, x := &link{generation: generation}, e.exchanges.with(peer)
 	x.sender.Resume()
 	if x.receiver.Receipt().Series != 0 {
 		l.restarted = new(e.newRequest())
@@ -52,7 +51,7 @@ func (e *Engine) updateView() {
 	v := &view{recovery: e.recovery, View: routing.View{
 		Self: e.m.Name(), Linked: map[pubsub.Peer]bool{}, Recovery: e.recovery.forRouting(),
 		State: r.state, Neighbors: r.state.Neighbors(), Provisional: !r.loaded && !r.copied,
-		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs, LinkedIn: map[pubsub.Peer]hierarchy.Epoch{},
+		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs, KnownSince: e.clusters.knownSince(),
 	}}
 	if v.Provisional {
 		for _, peer := range slices.AppendSeq(e.interest.proxyOwners(), maps.Keys(e.links)) {
@@ -78,7 +77,6 @@ func (e *Engine) updateView() {
 		if e.links[peer] == nil {
 			e.links[peer] = e.newLink(peer, generation)
 		}
-		v.LinkedIn[peer] = e.links[peer].since
 		v.OlderMembers = v.OlderMembers || peer.Cluster != "" && e.exchanges.isOlder(peer)
 	}
 	old := e.view.Load()

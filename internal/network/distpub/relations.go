@@ -173,12 +173,13 @@ func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
 	if reflect.DeepEqual(next, r.state) {
 		return nil
 	}
+	known, entries := e.clusters.knownAfter(r.state.Epoch, next.Epoch)
 	if r.enabled {
-		if err := e.saveState(ctx, next); err != nil {
+		if err := e.saveState(ctx, next, entries...); err != nil {
 			return e.stateFailed(ctx, err)
 		}
 	} else if r.loaded || r.copied {
-		if err := e.m.SubmitState(stateCopy(next)).Wait(ctx); err != nil {
+		if err := e.m.SubmitState(append(entries, stateCopy(next))...).Wait(ctx); err != nil {
 			return err
 		}
 	}
@@ -187,7 +188,7 @@ func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
 	}
 	was, parent := r.state.Serving(), next.Serving()
 	takesOver := parent.Active && (!was.Active || was.Name != parent.Name) && r.state.Knows(parent.Name)
-	r.state = next
+	r.state, e.clusters.known = next, known
 	e.updateView()
 	if takesOver { // it may have proxy subscriptions already, and what it sent for them was not accepted
 		e.repairLinks(e.newRequest(), func(p pubsub.Peer) bool { return p == pubsub.Peer{QMgr: parent.Name} })

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -56,6 +57,8 @@ type simulation struct {
 	sites   map[string]*site
 	transit []transmission
 	stopped map[[2]string]bool // channels
+
+	identities sync.Map // by name, a directory.Member with the QMID and Joins that the others see
 }
 
 type transmission struct {
@@ -94,7 +97,10 @@ func (s *site) setOutside(outside bool) {
 func (s *site) Members(string) (others []directory.Member) {
 	for _, name := range s.sim.members {
 		if name != s.name {
-			others = append(others, directory.Member{Name: name, QMID: name, PubSub: directory.PubSubOn})
+			identity, _ := s.sim.identities.LoadOrStore(name, directory.Member{QMID: name})
+			member := identity.(directory.Member)
+			member.Name, member.PubSub = name, directory.PubSubOn
+			others = append(others, member)
 		}
 	}
 	return others

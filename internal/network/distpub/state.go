@@ -104,10 +104,15 @@ func (e *Engine) recoverState() {
 	}
 }
 
-// saveState replaces the contents of the state queue, and the copy.
-func (e *Engine) saveState(ctx context.Context, state hierarchy.State) error {
+// saveState replaces the contents of the state queue, and the copy. It writes the other entries in the same unit of work.
+func (e *Engine) saveState(ctx context.Context, state hierarchy.State, others ...qmgr.StateEntry) error {
 	entry := stateCopy(state)
 	return e.withStateQueue(ctx, func(in input) error {
+		for _, other := range others {
+			if err := in.conn.SetState(other.Table, other.Key, other.Value); err != nil {
+				return err
+			}
+		}
 		for {
 			switch old, err := in.get(ctx, mqi.MQGMO_SYNCPOINT, mqi.Token{}); {
 			case err != nil:

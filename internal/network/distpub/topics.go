@@ -22,9 +22,11 @@ type clusters struct {
 	coverage routing.Coverage
 	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
+	known    map[pubsub.Peer]knownMember     // the members when the epoch last rose
 }
 
 type clusterMember struct {
+	qmid       string
 	generation string // changes when it is re-created, joins again, or changes its part in publish/subscribe
 	off        bool   // it takes no part in publish/subscribe
 }
@@ -79,7 +81,7 @@ func (e *Engine) readClusters() {
 		for _, member := range e.directory.Members(cluster) {
 			if peer := (pubsub.Peer{QMgr: member.Name, Cluster: cluster}); c.table.Exchanges(peer) {
 				generation := fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
-				c.members[peer] = clusterMember{generation: generation, off: member.PubSub == directory.PubSubOff}
+				c.members[peer] = clusterMember{qmid: member.QMID, generation: generation, off: member.PubSub == directory.PubSubOff}
 			}
 		}
 	}

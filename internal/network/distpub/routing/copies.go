@@ -79,11 +79,11 @@ func (r *route) chooseEpoch(clustered bool, now time.Time) {
 // epochForMember stands in for a member that has heard of no epoch. Its publication may have waited since before a move, but not if
 // the member came after that move, whatever its clock says.
 func (r *route) epochForMember(now time.Time) hierarchy.Epoch {
-	linkedIn, known := r.LinkedIn[r.p.From]
+	knownSince, known := r.KnownSince[r.p.From]
 	if !known {
 		return r.State.Epoch
 	}
-	return min(r.State.Epoch, max(linkedIn, r.beforePut(now)))
+	return min(r.State.Epoch, max(knownSince, r.beforePut(now)))
 }
 
 // beforePut returns the put time as an epoch, before any change in the same millisecond.

@@ -126,8 +126,8 @@ func awaiting(names string) change {
 	return func(s *situation) { s.Recovery.Active, s.Recovery.Awaited = true, peers(names) }
 }
 
-func linkedIn(member string, epoch hierarchy.Epoch) change {
-	return func(s *situation) { s.LinkedIn = map[pubsub.Peer]hierarchy.Epoch{peer(member): epoch} }
+func knownSince(member string, epoch hierarchy.Epoch) change {
+	return func(s *situation) { s.KnownSince = map[pubsub.Peer]hierarchy.Epoch{peer(member): epoch} }
 }
 
 func removedIn(member string, epoch hierarchy.Epoch) change {

@@ -30,7 +30,7 @@ type View struct {
 	Topics       *topicroute.Table
 	Coverage     Coverage
 	Epochs       map[pubsub.Peer]hierarchy.Epoch // of each cluster member, when it last removed a proxy subscription
-	LinkedIn     map[pubsub.Peer]hierarchy.Epoch // when this process first knew each peer
+	KnownSince   map[pubsub.Peer]hierarchy.Epoch // of each cluster member that was known before the current epoch
 	OlderMembers bool                            // a peer in a cluster runs a release that shares no epochs
 }
 

@@ -58,6 +58,20 @@ func (n *node) subscribeOnce(topic string) {
 	time.Sleep(time.Second)
 }
 
+// moveToCutOffMember lets C join topic host A and move to B, while a publication without an epoch waits on B.
+func (w *world) moveToCutOffMember(beforeRepair func()) {
+	a, b, c := w.nodes[0], w.nodes[1], w.nodes[2]
+	defer b.operator().part(cut, a).end()
+	defer w.cut(a, b)()
+	defer w.cut(b, a)()
+	c.undergo(join, 0)
+	b.put(burst{kind: published, persistent: true})
+	c.undergo(move, 0)
+	time.Sleep(time.Minute)
+	beforeRepair()
+	time.Sleep(time.Minute)
+}
+
 var stories = []struct {
 	name  string
 	shape shape
@@ -69,14 +83,14 @@ var stories = []struct {
 		b.put(burst{kind: published, persistent: true})
 		a.insist("START CHANNEL(A.B)")
 	}},
-	{"a first child joins and moves while a member is cut off from its topic host", routedNewcomer, func(w *world, a, b *node) {
-		defer b.operator().part(cut, a).end()
-		defer w.cut(a, b)()
-		defer w.cut(b, a)()
-		w.nodes[2].undergo(join, 0)
-		b.put(burst{kind: published, persistent: true})
-		w.nodes[2].undergo(move, 0)
-		time.Sleep(time.Minute)
+	{"a first child joins and moves while a member is cut off from its topic host", routedNewcomer, func(w *world, _, _ *node) {
+		w.moveToCutOffMember(func() {})
+	}},
+	{"the topic host restarts after a move to a cut-off member", routedNewcomer, func(w *world, a, _ *node) {
+		w.moveToCutOffMember(func() { a.undergo(restart, 0) })
+	}},
+	{"the topic host crashes after a move to a cut-off member", routedNewcomer, func(w *world, a, _ *node) {
+		w.moveToCutOffMember(func() { a.undergo(crash, 0) })
 	}},
 	{"join-retained", newcomer, func(w *world, _, b *node) {
 		b.put(burst{kind: retained, persistent: true})
