@@ -92,6 +92,17 @@ func (v violation) strandedByTimeout() bool {
 	}).exist()
 }
 
+// replayStrandedByTimeout reports whether a dead letter is a persistent replay, after a hold that has ended with the cluster's members
+// unknown. The application's message does not show that: a replay can return to its publisher, or have only a version.
+func (v violation) replayStrandedByTimeout() bool {
+	if !v.replay || !v.isDeadLetter(mqi.MQRC_CLUSTER_RESOLUTION_ERROR) {
+		return false
+	}
+	return v.inPeriod(replacements...).on(v.node).where(func(d *disturbance) bool {
+		return slices.ContainsFunc(d.forgotten(), func(l link) bool { return l.child == nil && l.timedOut() })
+	}).exist()
+}
+
 // mayHaveHeld is false for a publication after the time limit, unless another fault can have postponed that.
 func (d *disturbance) mayHaveHeld(m *message) bool {
 	postpones := func(s *disturbance) bool { return s != d && !d.is(rehost) }

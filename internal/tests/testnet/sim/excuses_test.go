@@ -110,7 +110,7 @@ var excuses = []excuse{
 	}},
 	{"timeout-dead-letter", "After a recovery times out, a held publication without a known sender or destination is dead-lettered",
 		func(v violation) bool {
-			return v.strandedByTimeout()
+			return v.strandedByTimeout() || v.replayStrandedByTimeout()
 		}},
 
 	// Retained publications.

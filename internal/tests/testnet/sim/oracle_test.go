@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -47,6 +49,7 @@ type violation struct {
 	node    *node    // where it shows; nil for any instance of a cluster queue
 	message *message // nil if it concerns no application's message
 	reason  int32    // of a dead letter
+	replay  bool     // the dead letter is a persistent replay from a cluster member
 	period  int
 	at      time.Time
 	text    string
@@ -231,10 +234,11 @@ func (w *world) checkResult(n *node, m *message, result []byte) {
 
 // checkDeadLetter reports whether the operator retries a dead letter. Otherwise it is deleted, and its message may count as lost.
 func (w *world) checkDeadLetter(n *node, letter *mover.Message) (retry bool) {
-	header, _, err := xmitq.ParseDeadLetter(letter.Data, letter.MD.Encoding)
+	header, data, err := xmitq.ParseDeadLetter(letter.Data, letter.MD.Encoding)
 	check(err)
 	m := w.identify(letter.Data)
-	w.add(violation{breach: deadLetter, node: n, message: m, reason: header.Reason,
+	replay := letter.MD.Persistence == mqi.MQPER_PERSISTENT && isReplayFromMember(data)
+	w.add(violation{breach: deadLetter, node: n, message: m, reason: header.Reason, replay: replay,
 		text: fmt.Sprintf("reason %d, for %s on %s", header.Reason, header.DestQName, header.DestQMgrName)})
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -250,6 +254,14 @@ func (w *world) checkDeadLetter(n *node, letter *mover.Message) (retry bool) {
 	}
 	mayHaveArrived := header.Reason == mqi.MQRC_NO_SUBSCRIPTION || header.Reason == mqi.MQRC_LOOPING_PUBLICATION
 	return !mayHaveArrived && time.Since(first) < settleLimit/3
+}
+
+func isReplayFromMember(data []byte) bool {
+	m, payload, err := proxysub.Decode(data)
+	if err != nil || m.Publication == nil || m.Cluster == "" {
+		return false
+	}
+	return must(qmgr.DecodePublication(payload)).Replay()
 }
 
 func (w *world) checkLogEntry(n *node, entry string) {
