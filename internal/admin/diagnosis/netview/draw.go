@@ -13,7 +13,7 @@ import (
 // maxRecent is how many recent events a terminal shows for a queue manager.
 const maxRecent = 3
 
-// Text draws the view as a tree for a terminal with so many columns, where a recent event gets only one line. With 0 columns,
+// Text draws the view as a tree for a terminal with so many columns, which gets only the first recent events. With 0 columns,
 // each finding is one whole line. Control characters are escaped.
 func (v *View) Text(columns int) string {
 	abridged := false
@@ -40,13 +40,13 @@ func (v *View) Text(columns int) string {
 		for _, d := range m.details() {
 			out.WriteString(textwrap.Text(margin+d.mark, margin+strings.Repeat(" ", textwrap.Width(d.mark)), textfile.Escape(d.text), columns))
 		}
-		recent, isCut := m.recentLines(margin+"· ", columns)
+		recent, isCut := m.recentLines(margin, columns)
 		out.WriteString(strings.Join(recent, ""))
 		abridged = abridged || isCut
 	}
 	out.WriteString("\n")
 	if abridged {
-		out.WriteString(textwrap.Text("", "  ", "qmgrd top on a queue manager shows its recent events in full.", columns))
+		out.WriteString(textwrap.Text("", "  ", "qmgrd top on a queue manager shows more of its recent events.", columns))
 	}
 	return out.String() + textwrap.Text("", "  ", v.summary(), columns)
 }
@@ -55,15 +55,11 @@ func (v *View) Text(columns int) string {
 func (m *Manager) recentLines(margin string, columns int) (lines []string, isCut bool) {
 	for i, f := range m.Recent {
 		if columns > 0 && i == maxRecent {
-			return append(lines, fmt.Sprintf("%sRecently: %d more\n", margin, len(m.Recent)-i)), true
+			return append(lines, fmt.Sprintf("%s· Recently: %d more\n", margin, len(m.Recent)-i)), true
 		}
-		wrapped := textwrap.Lines(margin, "", textfile.Escape("Recently: "+f.text()), columns-2)
-		if len(wrapped) > 1 {
-			wrapped[0], isCut = wrapped[0]+" …", true
-		}
-		lines = append(lines, wrapped[0]+"\n")
+		lines = append(lines, textwrap.Text(margin+"· ", margin+"  ", textfile.Escape("Recently: "+f.text()), columns))
 	}
-	return lines, isCut
+	return lines, false
 }
 
 func (v *View) summary() string {

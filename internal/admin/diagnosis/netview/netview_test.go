@@ -127,10 +127,10 @@ func TestNarrowDrawingBreaksBetweenWordsAndKeepsItsLines(t *testing.T) {
 	}
 }
 
-func TestRecentEventsTakeFewLinesOfATerminal(t *testing.T) {
+func TestATerminalShowsAFewRecentEventsInFull(t *testing.T) {
 	old := Finding{Problem: "Refused with 2085", Cause: strings.Repeat("word ", 50) + "end"}
 	v := View{Managers: []Manager{{Report: Report{Name: "A", Recent: []Finding{old, old, old, old, old}}, State: OK}}}
-	if got := v.Text(80); strings.Count(got, "\n") != 8 || !strings.Contains(got, "word …\n   · Recently: 2 more\n\nqmgrd top") {
+	if got := v.Text(80); strings.Count(got, "end\n") != 3 || !strings.Contains(got, "end\n   · Recently: 2 more\n\nqmgrd top") {
 		t.Error(got)
 	}
 	if got := v.Text(0); strings.Count(got, "end\n") != 5 {
