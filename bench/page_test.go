@@ -44,3 +44,13 @@ func TestThePageHasEverySection(t *testing.T) {
 		}
 	}
 }
+
+func TestPageGivesNoRateForWorkDoneInOneStep(t *testing.T) {
+	m := &matrix{out: results{at: map[string]int{}}}
+	for peer, rate := range map[string]float64{"qmgrd": 7e5, "nats": 3e8} {
+		(&trial{m: m, peer: peer, items: 1e6}).record("clear", metricRate, "", rate)
+	}
+	if tables := m.partTables(); !strings.Contains(tables, "| at once | under 0.01 |") {
+		t.Error(tables)
+	}
+}

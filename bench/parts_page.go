@@ -32,7 +32,20 @@ func ratio(a, b float64) string {
 	if a == 0 || b == 0 {
 		return "–"
 	}
+	if a/b < 0.01 {
+		return "under 0.01"
+	}
 	return fmt.Sprintf("%.2f", a/b)
+}
+
+// oneStepRate is reached only by a server that does not visit each item, as when NATS clears a stream.
+const oneStepRate = 50e6
+
+func partRate(r Result) string {
+	if r.Value > oneStepRate {
+		return "at once"
+	}
+	return withRange(r)
 }
 
 func partPeerName(peer string) string { return cmp.Or(partPeerNames[peer], product(peer)) }
@@ -43,6 +56,7 @@ func (m *matrix) fastestPeer(row partRow, metric string) (ours, best Result) {
 	for _, r := range m.out.order {
 		switch {
 		case r.Work != row.String() || r.Metric != metric || r.Peer == "earlier":
+		case r.Peer == directAll || r.Peer == directOff: // modes of the feature itself
 		case r.Peer == "qmgrd":
 			ours = r
 		case product(r.Peer) == "qmgrd":
@@ -71,7 +85,7 @@ func (m *matrix) partTables() string {
 			less := func(metric string) string {
 				return ratio(m.partValue(best.Peer, row, metric), m.partValue("qmgrd", row, metric))
 			}
-			fmt.Fprintf(&rates, "%s %s | %s | %s | %s | %s | %s |\n", head, partPeerName(best.Peer), withRange(ours), withRange(best),
+			fmt.Fprintf(&rates, "%s %s | %s | %s | %s | %s | %s |\n", head, partPeerName(best.Peer), partRate(ours), partRate(best),
 				ratio(ours.Value, best.Value), less(metricItemCPU), less(metricItemMemory))
 		}
 		if ours, best := m.fastestPeer(row, metricP50); ours.Peer != "" && best.Peer != "" {
