@@ -64,5 +64,5 @@ func runSections(base string, d time.Duration, reps int) ([]Result, error) {
 		}
 		errs = errors.Join(errs, m.writeSection(*pageFile, name), os.RemoveAll(dir))
 	}
-	return all, errs
+	return all, errors.Join(errs, updateReadme(*sourceRoot, *pageFile))
 }

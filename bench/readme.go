@@ -1,0 +1,100 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const headlineSection = "headlines"
+
+// headlines are the rows of the performance page that the README repeats under a title.
+var headlines = []struct{ section, row, title string }{
+	{"rates", "persistent, 16+16, 2 KiB", "Persistent messages of 2 KiB, 16 producers and 16 consumers"},
+	{"rates", "persistent, 16+16, 2 KiB, replicated", "The same, replicated three times"},
+	{"rates", "persistent, 16+16, 2 KiB, shared queue", "The same on a shared queue"},
+	{"rates", "nonpersistent, streamed, 1+1, 1 KiB", "Streamed nonpersistent messages, one producer and one consumer"},
+	{"parts", "retained on disk: publish", "Topic tree: retain persistent publications"},
+	{"parts", "retained on disk: query 1%", "Topic tree: read 1% of them with a wildcard"},
+	{"parts", "retained on disk: query all", "Topic tree: read all of them"},
+	{"parts", "retained in memory: publish", "Topic tree: retain nonpersistent publications"},
+	{"parts", "aggregation of four replies", "Aggregation of four replies"},
+	{"parts", "two hops", "Distributed publish/subscribe over two hops"},
+	{"parts", "NPMCLASS(HIGH): streamed, 1+1", "NPMCLASS(HIGH): streamed messages"},
+	{"parts", "NPMCLASS(HIGH): stop and start", "NPMCLASS(HIGH): messages kept across a restart"},
+	{"parts", "intra-group queuing", "Intra-group queuing of persistent messages"},
+}
+
+// updateReadme derives the README's table from the page, so that it includes the sections that this run has not measured.
+// A page other than the project's own leaves the README unchanged.
+func updateReadme(root, pageFile string) error {
+	if !sameFile(pageFile, filepath.Join(root, "docs", "bench.md")) {
+		return nil
+	}
+	page, err := os.ReadFile(pageFile)
+	if err != nil {
+		return err
+	}
+	table, err := headlineTable(string(page))
+	if err != nil {
+		return fmt.Errorf("%s: %w", pageFile, err)
+	}
+	readme := filepath.Join(root, "README.md")
+	before, after, err := splitPage(readme, headlineSection)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(readme, []byte(before+table+after), 0o644)
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+func headlineTable(page string) (string, error) {
+	var rows strings.Builder
+	var runs []string
+	for _, h := range headlines {
+		text := between(page, sectionBegin(h.section), sectionEnd)
+		cells := findRow(text, h.row)
+		rate, _, _ := strings.Cut(cells["qmgrd, per second"], " (")
+		peer, ratio := cells["Fastest peer"], cells["Ratio"]
+		if rate == "" || peer == "" || ratio == "" {
+			return "", fmt.Errorf("section %s has no rate, peer and ratio for the README's row %q", h.section, h.row)
+		}
+		fmt.Fprintf(&rows, "| %s | %s | %s | %s |\n", h.title, rate, peer, ratio)
+		runs = append(runs, between(text, "Measured ", " ("))
+	}
+	return fmt.Sprintf("\n| Workload | qmgrd, per second | Fastest peer | Ratio |\n|---|--:|---|--:|\n%s\nMeasured %s.\n\n",
+		rows.String(), strings.Join(slices.Compact(runs), ", and ")), nil
+}
+
+func between(text, begin, end string) string {
+	_, text, _ = strings.Cut(text, begin)
+	text, _, _ = strings.Cut(text, end)
+	return text
+}
+
+// findRow returns the cells, by their headings, of the last table row with this name. Of several sizes, that is the largest.
+func findRow(text, name string) map[string]string {
+	var headings []string
+	row := map[string]string{}
+	for line := range strings.Lines(text) {
+		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
+		switch {
+		case !strings.HasPrefix(line, "|"):
+			headings = nil
+		case headings == nil:
+			headings = cells
+		case cells[0] == name && len(cells) == len(headings):
+			for i, heading := range headings {
+				row[heading] = cells[i]
+			}
+		}
+	}
+	return row
+}
