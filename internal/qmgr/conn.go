@@ -111,6 +111,7 @@ type Conn struct {
 	xa      xaConn        // active as work, the rest under verb
 	woken   []*Waiting    // gets that verbs have woken, until RunWoken
 	head    msghead.Head  // of the put in progress
+	got     headPair      // see getting.decode; under verb
 	again   again         // the last put, when it can be repeated with its head; under verb
 	token   mqi.Account   // of who connected, once asked for; under verb
 	parked  []*waiter     // gets that wait without a goroutine; under mu

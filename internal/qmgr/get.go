@@ -43,6 +43,7 @@ type getting struct {
 	missed                  index.Place // a message whose hash fitted but whose identifiers did not: go on behind it
 
 	// The state of one fetch.
+	chosen   found  // the message, unless it has ended a wait
 	fits     bool   // the caller's buffer is large enough, or truncation is accepted
 	claiming bool   // it counts in sharedIndex.claiming
 	volatile bool   // a nonpersistent message is taken without a unit of work, and not yet removed

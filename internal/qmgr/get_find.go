@@ -207,7 +207,8 @@ func (g *getting) looksAgain(now time.Time) bool {
 // is too small stays in sight, and so do one that must be looked into first and one that is left to others.
 func (g *getting) choose(s *index.Search, slot uint32) *found {
 	q := g.q
-	f := &found{slot: slot, e: q.msgs.At(slot)}
+	g.chosen = found{slot: slot, e: q.msgs.At(slot)}
+	f := &g.chosen
 	if p := q.msgs.PartAt(slot); g.match.Complete && p.Segment() && p.Offset == 0 {
 		slots, _ := q.msgs.Segments(s, &p)
 		for _, x := range slots[1:] {

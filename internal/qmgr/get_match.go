@@ -19,7 +19,7 @@ type match struct {
 	token        mqi.Token
 	logical      *groupPos          // contains Match.Logical
 	sel          *selector.Selector // of the handle; nil selects all
-	examined     *examined
+	examined     *selector.Reader   // reused for each message that the selector examines
 }
 
 // plain reports whether identifiers alone answer the match: a waiter can then be given the message that comes.

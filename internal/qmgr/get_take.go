@@ -101,18 +101,16 @@ func (g *getting) readFailed(f *found, err error) error {
 // joined is for the head of the first of several segments that are given as one: that is the only segment.
 func joined(h *msghead.Head) { h.MD.MsgFlags |= mdcheck.SegmentFlags }
 
-// decode decodes the header of the nth part. A parked get and one with a selector use two headers in turn, so that a
+// headPair has the headers of the last two messages that a connection has read.
+type headPair [2]*msghead.Head
+
+// decode decodes the header of the nth part. The connection uses two headers in turn for first parts, so that a
 // message shares its strings with the previous one.
 func (g *getting) decode(b []byte, n int) (*msghead.Head, error) {
-	var pair *[2]*msghead.Head
-	switch {
-	case n == 0 && g.parked != nil:
-		pair = &g.parked.heads
-	case n == 0 && g.match.examined != nil:
-		pair = &g.match.examined.heads
-	default:
+	if n > 0 {
 		return msghead.Decode(b)
 	}
+	pair := &g.c.got
 	pair[0], pair[1] = pair[1], pair[0]
 	if pair[0] == nil {
 		pair[0] = &msghead.Head{}

@@ -223,7 +223,7 @@ func (w *Waiting) give(seq store.Seq) (data []byte, n int, err error) {
 			w.leave()
 		}
 	}()
-	f, g := &w.direct, &w.g
+	f, g := &w.g.chosen, &w.g
 	*f = found{e: index.Entry{Seq: seq}}
 	g.spare = g.later // as its waiter, when it has to look again
 	data, n, err = g.deliver(f, true)

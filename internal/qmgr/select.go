@@ -46,20 +46,14 @@ func (g *getting) selects(f *found, h *msghead.Head, body []byte) bool {
 		return true
 	}
 	if t.examined == nil {
-		t.examined = &examined{}
+		t.examined = &selector.Reader{}
 	}
-	props := t.examined.reader.Read(t.sel, h, body)
+	props := t.examined.Read(t.sel, h, body)
 	if names := t.Key.Names; names != "" {
 		key := selector.Key{Names: names, Hash: names.Hash(props)}
 		g.q.under(func() { g.q.msgs.Learn(index.Ref{Slot: f.slot, Seq: f.e.Seq}, key) })
 	}
 	return t.sel.Matches(props)
-}
-
-// examined is the memory that one get reuses for each message that its selector examines.
-type examined struct {
-	heads  [2]*msghead.Head
-	reader selector.Reader
 }
 
 // newSelectorScan returns nil unless there is a selector whose verdict on a message is final.

@@ -44,7 +44,13 @@ func (u *uow) batches() []batch {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Or(cmp.Compare(queueAt(a).qid, queueAt(b).qid), a-b) })
-	out := make([]batch, 0, min(len(order), len(u.sent)+1))
+	queues := 0
+	for i := range order {
+		if i == 0 || queueAt(order[i]) != queueAt(order[i-1]) {
+			queues++
+		}
+	}
+	out := make([]batch, 0, queues)
 	for len(order) > 0 {
 		q, puts, n := queueAt(order[0]), 0, 0
 		for ; n < len(order) && queueAt(order[n]) == q; n++ {

@@ -87,7 +87,9 @@ func (m *Manager) reveal(u *uow) {
 	m.notifyObservers(u)
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
 	m.revealAll(u, u.batches(), now, &late)
-	m.removeLate(&late)
+	if late.Len() > 0 {
+		m.removeLate(new(late)) // the copy keeps late on the stack in the usual case
+	}
 }
 
 // revealAll goes on when something panics: what is durable is not to stay hidden.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -61,10 +60,8 @@ type Waiting struct {
 	g      getting
 	w      *waiter // of this wait alone: who ends waits may still hold that of another one
 	ch     chan waitResult
-	direct found // of a handoff
 	timer  clock.Timer
 	unmark clock.Timer                           // see getting.unmarkTimer
-	heads  [2]*msghead.Head                      // of the messages it got last
 	in     bool                                  // it waits, or has been woken and not resumed
 	f      *found                                // what Finish is to take; nil if it is to search
 	start  func() ([]byte, int, GetState, error) // what Finish is to begin with, on a shared queue
