@@ -40,7 +40,7 @@ func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr st
 	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
 	if head.MD.PutDate == "" { // a message that never had a context
 		c.identityContext(&head.MD)
-		c.originContext(&head.MD)
+		c.originContext(&head.MD, now)
 	}
 	if head.MD.MsgID.IsZero() {
 		head.MD.MsgID = c.m.newID("AMQ ")

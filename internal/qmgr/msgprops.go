@@ -56,9 +56,16 @@ func (h *handle) propCtl() string {
 }
 
 func (g *getting) propControl() mqi.PropControl {
-	ctl, ok := propControls[g.h.propCtl()]
-	if !ok {
-		ctl = mqi.MQPROP_COMPATIBILITY
+	ctl := int32(mqi.MQPROP_COMPATIBILITY)
+	switch g.h.propCtl() {
+	case "NONE":
+		ctl = mqi.MQPROP_NONE
+	case "ALL":
+		ctl = mqi.MQPROP_ALL
+	case "FORCE":
+		ctl = mqi.MQPROP_FORCE_MQRFH2
+	case "V6COMPAT":
+		ctl = mqi.MQPROP_V6COMPAT
 	}
 	return mqi.PropControl{Queue: ctl, Options: g.gmo.Options, Handle: g.handle != nil}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -162,10 +163,10 @@ func (c *Conn) closeTopic(h *handle, options int32) error {
 
 // admitToTopic builds the publication from the message and the topic's attributes.
 func (p *putting) admitToTopic() (rc mqi.RC) {
-	c, h, pmo := p.c, p.h, p.pmo
+	c, h, pmo, now := p.c, p.h, p.pmo, p.c.m.opt.Clock.Now()
 	head, pub := p.newPublication()
 	p.head = head
-	if p.warn, rc = c.fillHead(p.head, h, p.md, pmo); rc == 0 {
+	if p.warn, rc = c.fillHead(p.head, h, p.md, pmo, now); rc == 0 {
 		rc = mdcheck.Version2(&p.head.MD, len(p.body), false)
 	}
 	if rc == 0 {
@@ -188,7 +189,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	case attrs[pubsub.PUB] == "DISABLED":
 		return mqi.MQRC_PUT_INHIBITED
 	}
-	c.completePublication(p.head, pmo, &attrs)
+	c.completePublication(p.head, pmo, &attrs, now)
 	c.publishedReports(p.head)
 	*pub = *newPublication(c.m, h.topic.topic, p.head, p.body)
 	pub.lent, pub.opts, pub.owner, pub.conn = p.lent, pmo.Options, c.num, h.topic.conn
@@ -315,9 +316,8 @@ func (c *Conn) checkPublish(h *handle, md *mqi.MD, pmo *mqi.PMO, n int) mqi.RC {
 }
 
 // completePublication fills what the queue manager and the topic decide.
-func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubsub.Attrs) {
+func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubsub.Attrs, now time.Time) {
 	md := &head.MD
-	now := c.m.opt.Clock.Now()
 	if pmo.Options&mqi.MQPMO_NEW_MSG_ID != 0 || md.MsgID.IsZero() {
 		md.MsgID = c.m.newID("AMQ ")
 	}

@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"time"
+
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -178,6 +180,17 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 		u.discardCopy(s, p.topic)
 	}
 	return 0
+}
+
+// countCopies counts a message for each entry. Consecutive entries for one subscription are counted together.
+func countCopies(sent []*pubsub.Sub, now time.Time) {
+	first := 0
+	for i, s := range sent {
+		if i+1 == len(sent) || sent[i+1] != s {
+			s.Delivered(i+1-first, now)
+			first = i + 1
+		}
+	}
 }
 
 // sendCopy puts one subscription's copy on its queue, or on the dead-letter queue when the topic says USEDLQ(YES). The

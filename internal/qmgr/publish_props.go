@@ -163,6 +163,3 @@ func (p *publication) psc(cfg *subCfg) string {
 func onlyPubsub(props []byte) bool {
 	return len(props) > 10 && int(binary.LittleEndian.Uint32(props)) == len(props)-4 && string(props[4:10]) == "<mqps>"
 }
-
-var propControls = map[string]int32{"COMPAT": mqi.MQPROP_COMPATIBILITY, "NONE": mqi.MQPROP_NONE, "ALL": mqi.MQPROP_ALL,
-	"FORCE": mqi.MQPROP_FORCE_MQRFH2, "V6COMPAT": mqi.MQPROP_V6COMPAT}

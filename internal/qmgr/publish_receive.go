@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -155,8 +156,9 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) (Reception, e
 		newPublication(c.m, r.Topic, r.head, r.body).traceExcluded(nil, discard.SubscriptionScope, "")
 		return result, nil
 	}
-	p := c.arrivedPublication(r, a.Expiry, &attrs)
-	p.arrival = &arrival{Attempt: a, nanos: c.m.opt.Clock.Now().UnixNano()}
+	now := c.m.opt.Clock.Now()
+	p := c.arrivedPublication(r, a.Expiry, &attrs, now)
+	p.arrival = &arrival{Attempt: a, nanos: now.UnixNano()}
 	publish, err := p.compareWithRetained(r, c.begun())
 	if !publish || err != nil {
 		return result, storeReason(op, r.Topic, err)
@@ -181,9 +183,9 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) (Reception, e
 	return result, err
 }
 
-func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pubsub.Attrs) *publication {
+func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pubsub.Attrs, now time.Time) *publication {
 	expiry = topicExpiry(attrs, expiry)
-	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(c.m.opt.Clock.Now(), expiry)
+	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(now, expiry)
 	p := newPublication(c.m, r.Topic, r.head, r.body)
 	p.opts, p.owner, p.level, p.retained = mqi.MQPMO_SYNCPOINT, c.num, r.level, r.flags&forwardReplay != 0
 	if r.flags&forwardRetain != 0 {

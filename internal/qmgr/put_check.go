@@ -3,6 +3,7 @@ package qmgr
 import (
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -13,7 +14,7 @@ import (
 const acctUnixNumericID = 6
 
 // setContext gives the message its identity and origin context, after checking that the handle may have them so.
-func (c *Conn) setContext(h *handle, md *mqi.MD, pmo *mqi.PMO) mqi.RC {
+func (c *Conn) setContext(h *handle, md *mqi.MD, pmo *mqi.PMO, now time.Time) mqi.RC {
 	const (
 		setAll   = mqi.MQOO_SET_ALL_CONTEXT
 		setID    = setAll | mqi.MQOO_SET_IDENTITY_CONTEXT
@@ -23,7 +24,7 @@ func (c *Conn) setContext(h *handle, md *mqi.MD, pmo *mqi.PMO) mqi.RC {
 	)
 	given := *md
 	c.identityContext(md)
-	c.originContext(md)
+	c.originContext(md, now)
 	switch pmo.Options & contexts {
 	case mqi.MQPMO_NO_CONTEXT:
 		copyIdentity(md, &mqi.MD{})
@@ -100,10 +101,10 @@ func (c *Conn) identityContext(md *mqi.MD) {
 	md.ApplIdentityData = ""
 }
 
-func (c *Conn) originContext(md *mqi.MD) {
+func (c *Conn) originContext(md *mqi.MD, now time.Time) {
 	md.PutApplType = c.opt.ApplType
 	md.PutApplName = mqi.Cut(c.opt.ApplName, mqi.MQ_PUT_APPL_NAME_LENGTH)
-	md.PutDate, md.PutTime = c.m.stamps.Of(c.m.opt.Clock.Now())
+	md.PutDate, md.PutTime = c.m.stamps.Of(now)
 	md.ApplOriginData = ""
 }
 

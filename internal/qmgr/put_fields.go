@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"time"
+
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -10,13 +12,13 @@ import (
 // The fields of a message that the queue manager fills in.
 
 // fillHead starts the header of a new message from the caller's descriptor, sets its context and checks it.
-func (c *Conn) fillHead(head *msghead.Head, h *handle, md *mqi.MD, pmo *mqi.PMO) (warn, fail mqi.RC) {
+func (c *Conn) fillHead(head *msghead.Head, h *handle, md *mqi.MD, pmo *mqi.PMO, now time.Time) (warn, fail mqi.RC) {
 	*head = msghead.Head{MD: *md}
 	if pmo.Options&mqi.MQPMO_MD_FOR_OUTPUT_ONLY != 0 {
 		head.MD = mqi.DefaultMD()
 		head.MD.Version = md.Version
 	}
-	if rc := c.setContext(h, &head.MD, pmo); rc != 0 {
+	if rc := c.setContext(h, &head.MD, pmo, now); rc != 0 {
 		return 0, rc
 	}
 	return mdcheck.ForPut(&head.MD, h.res.remote)
@@ -33,9 +35,8 @@ func (r *resolved) defaults() (priority int32, persistent bool) {
 }
 
 // complete fills what the queue manager decides: identifiers, defaults of the queue, expiry, delivery priority.
-func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO) mqi.RC {
+func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO, now time.Time) mqi.RC {
 	md := &head.MD
-	now := c.m.opt.Clock.Now()
 	cfg := h.queue.cfg.Load()
 	priority, persistent := h.res.defaults()
 	if pmo.Options&mqi.MQPMO_NEW_MSG_ID != 0 || md.MsgID.IsZero() {

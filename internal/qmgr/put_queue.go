@@ -14,10 +14,10 @@ import (
 
 // admitToQueue makes its checks in the order in which IBM MQ reports their reason codes.
 func (p *putting) admitToQueue() (rc mqi.RC) {
-	c, to := p.c, p.to
+	c, to, now := p.c, p.to, p.c.m.opt.Clock.Now()
 	p.rules = again{h: to, cfg: to.queue.cfg.Load(), qm: c.m.QmgrDef()} // read before anything depends on them
 	p.head = &c.head                                                    // nothing keeps it after the call, except PutAgain
-	if p.warn, rc = c.fillHead(p.head, to, p.md, p.pmo); rc != 0 {
+	if p.warn, rc = c.fillHead(p.head, to, p.md, p.pmo, now); rc != 0 {
 		return rc
 	}
 	md := &p.head.MD
@@ -37,7 +37,7 @@ func (p *putting) admitToQueue() (rc mqi.RC) {
 		rc = c.putProps(p.head, p.pmo, p.body, !to.res.remote)
 	}
 	if rc == 0 {
-		rc = c.complete(to, p.head, p.pmo)
+		rc = c.complete(to, p.head, p.pmo, now)
 	}
 	if rc != 0 {
 		return rc

@@ -76,10 +76,8 @@ func (m *Manager) reveal(u *uow) {
 		m.commitLateCopies(u)
 	}
 	now := m.opt.Clock.Now()
-	for _, s := range u.sent {
-		s.Delivered(1, now)
-	}
 	if len(u.sent) > 0 {
+		countCopies(u.sent, now)
 		m.totals.delivered.Add(uint64(len(u.sent)))
 	}
 	m.recordDiscards(u)
