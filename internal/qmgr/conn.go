@@ -123,6 +123,8 @@ type Conn struct {
 	batch       *putBatch // see shared_batch.go
 	batchesPuts bool
 
+	probing atomic.Bool // see Probe
+
 	consumes consuming
 	detached detachedUnits
 }

@@ -85,6 +85,7 @@ func (c *Conn) traceRefusal(call string, e trace.Event, md *mqi.MD, err error) {
 	cc, rc := mqi.Reason(err)
 	if cc != mqi.CCFailed || rc == mqi.MQRC_NO_MSG_AVAILABLE ||
 		e.Opened == policyQueue && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME || // IBM's clients look for policies at every open
+		c.probing.Load() && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME ||
 		call == "MQGET" && rc == mqi.MQRC_CONNECTION_BROKEN { // the caller has cancelled its wait
 		return
 	}
@@ -101,6 +102,13 @@ func (c *Conn) traceRefusal(call string, e trace.Event, md *mqi.MD, err error) {
 		e.Party = c.party()
 		c.m.tracer.emit(e.Identify(md))
 	}
+}
+
+// Probe runs a call whose caller has an alternative if the object does not exist, so that 2085 is not reported as a refusal.
+func (c *Conn) Probe(call func() error) error {
+	c.probing.Store(true)
+	defer c.probing.Store(false)
+	return call()
 }
 
 // traceRefusedConnect keeps the event out of the frame of Connect, where it would double the stack of an idle connection.

@@ -71,17 +71,22 @@ func splitQueueAddress(address string) (queue, manager string, ok bool) {
 
 // resolve calls asQueue or asTopic. An address of no stated kind is a topic if no queue has that name, unless it is the
 // name of a dynamic queue: a reply to one that has been deleted must fail, not be published.
-func (e *Engine) resolve(address string, kind nodeKind, asQueue func(*mqi.OD) error, asTopic func() error) error {
+func (e *Engine) resolve(mq *qmgr.Conn, address string, kind nodeKind, asQueue func(*mqi.OD) error, asTopic func() error) error {
 	if kind == topicNode {
 		return asTopic()
 	}
+	mayBeTopic := kind == queueOrTopic && !strings.HasPrefix(address, queueScheme)
 	var err error = mqi.E("MQOPEN", "", mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	if queue, manager, ok := splitQueueAddress(address); ok {
 		od := mqi.DefaultOD()
 		od.Version, od.ObjectName, od.ObjectQMgrName = 4, queue, manager
-		err = asQueue(&od)
+		if mayBeTopic && !looksGenerated(address) {
+			err = mq.Probe(func() error { return asQueue(&od) })
+		} else {
+			err = asQueue(&od)
+		}
 	}
-	if reason(err) == mqi.MQRC_UNKNOWN_OBJECT_NAME && kind == queueOrTopic && !strings.HasPrefix(address, queueScheme) && !e.isDynamicName(address) {
+	if reason(err) == mqi.MQRC_UNKNOWN_OBJECT_NAME && mayBeTopic && !e.isDynamicName(address) {
 		return asTopic()
 	}
 	return err
@@ -110,7 +115,7 @@ func (c *conn) openNode(mq *qmgr.Conn, t *codec.Terminus, kind nodeKind, options
 			return codec.Errorf(codec.NotFound, "the channel's TMPMODEL is not a model queue")
 		}
 	}
-	return c.e.resolve(address, kind, func(od *mqi.OD) (err error) {
+	return c.e.resolve(mq, address, kind, func(od *mqi.OD) (err error) {
 		name := od.ObjectName
 		od.DynamicQName, od.SelectionString = strings.TrimSpace(c.def.Get("TMPQPRFX")), selector.ForAMQP(t.Selector)
 		if n.handle, err = mq.Open(c.ctx, od, options); err == nil && od.ObjectName != name {

@@ -144,7 +144,11 @@ func (l *consumer) isClusterQueue(name string) bool {
 	}
 	od := mqi.DefaultOD()
 	od.ObjectName = name
-	handle, err := l.mq.Open(l.s.c.ctx, &od, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
+	var handle qmgr.Handle
+	err := l.mq.Probe(func() (err error) {
+		handle, err = l.mq.Open(l.s.c.ctx, &od, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
+		return err
+	})
 	if err == nil {
 		node{handle: handle}.close(l.mq)
 	}

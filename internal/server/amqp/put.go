@@ -21,7 +21,7 @@ func (p *producer) put(m *incoming, syncpoint int32) error {
 		return codec.Errorf(codec.InvalidField, "a message on a link without an address needs the property 'to'")
 	}
 	asQueue := func(od *mqi.OD) error { return c.putTo(0, od, c.e.isTopicAlias(od), m, syncpoint) }
-	return c.e.resolve(to, kind, asQueue, func() error {
+	return c.e.resolve(c.mq, to, kind, asQueue, func() error {
 		if err := c.checkTemporaryTopic(to, false); err != nil {
 			return err
 		}

@@ -48,12 +48,17 @@ const generatedDigits = 15
 // isDynamicName reports whether a name was generated from a channel's TMPQPRFX, or from the default of MQ applications.
 // The digits alone do not tell, because a topic can end in a serial number.
 func (e *Engine) isDynamicName(name string) bool {
-	cut := len(name) - generatedDigits
-	if cut < 0 || strings.Trim(name[cut:], "0123456789ABCDEF") != "" {
+	if !looksGenerated(name) {
 		return false
 	}
-	pattern := name[:cut] + "*"
+	pattern := name[:len(name)-generatedDigits] + "*"
 	return pattern == "AMQ.*" || slices.ContainsFunc(e.Channels.Definitions(), func(d *objdef.Def) bool {
 		return strings.TrimSpace(d.Get("TMPQPRFX")) == pattern
 	})
+}
+
+// looksGenerated reports whether a name ends as that of a dynamic queue does.
+func looksGenerated(name string) bool {
+	cut := len(name) - generatedDigits
+	return cut >= 0 && strings.Trim(name[cut:], "0123456789ABCDEF") == ""
 }
