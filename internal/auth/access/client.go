@@ -161,9 +161,13 @@ func (ctl *Control) refusedClient(a *ClientAttempt, o *auth.Outcome) {
 
 // countRefusal adds a refused connection to the recent refusals.
 func (ctl *Control) countRefusal(channel, application, user string, o *auth.Outcome) {
+	why := o.Why
+	if user != "" {
+		why = "user " + user + ": " + why
+	}
 	if _, rc := mqi.Reason(ctl.connectError(o)); ctl.opt.Ledger != nil {
 		ctl.opt.Ledger.Refused(discard.Decision{Reason: discard.OfCode(int32(rc)), Code: int32(rc), Call: "MQCONN", Object: channel,
-			Application: application}, "user "+user+": "+o.Why)
+			Application: application}, why)
 	}
 }
 

@@ -277,6 +277,8 @@ func (c *conn) logEnd(cause error) *packet.Error {
 	_, isQuiet := errors.AsType[quiet](cause)
 	switch {
 	case isQuiet, cause == errDisconnected:
+	case isReport && report.Code == packet.TooLarge && c.loggedIn.Load():
+		c.warn("AMQ9504E", "was disconnected: %v. The limit for a publication follows from MAXMSGL of the queue manager", report)
 	case isReport:
 		c.warn("AMQ9504E", "was disconnected: %v", report)
 	case errors.Is(cause, os.ErrDeadlineExceeded):

@@ -18,8 +18,8 @@ var (
 		"repair the queue, set DEADQ, or change PMSGDLV or NPMSGDLV")
 
 	// MQTT.
-	SessionFull = unexpected("mqtt_session_full", "the queue of an MQTT session refuses its copy, which is not dead-lettered",
-		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, or end the session with PURGE CHANNEL")
+	SessionFull = unexpected("mqtt_session_full", "the queue of an MQTT session is full or disabled, and no dead-letter queue takes its copy",
+		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, set DEADQ, or end the session with PURGE CHANNEL")
 	NotForMQTT = unexpected("mqtt_unsendable", "the message's topic is not valid in MQTT, or it exceeds the client's maximum packet size",
 		"publish without + and # in the topic string, or raise the client's limit")
 
