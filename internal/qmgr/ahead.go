@@ -11,7 +11,7 @@ import (
 // A client may be sent messages before its application asks for them. With the client, those that it has not asked for are lost, so
 // only such messages go ahead that may be: nonpersistent ones, outside syncpoint. What is browsed stays on its queue anyhow.
 
-// ErrHeld ends a get of GetAhead: the next message is for who asks for it, and has stayed on its queue.
+// ErrHeld ends a get whose next message stays on its queue for now: GetAhead may not take it, or ConnectOptions.Reserve has no memory.
 var ErrHeld = errors.New("the next message is not eligible for read-ahead")
 
 // rcHeld is ErrHeld where a reason code is wanted. It never leaves the package.

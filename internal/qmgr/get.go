@@ -43,7 +43,7 @@ type getting struct {
 	missed                  index.Place // a message whose hash fitted but whose identifiers did not: go on behind it
 
 	// The state of one fetch.
-	chosen   found  // the message, unless it has ended a wait
+	chosen   found  // storage for the result of choose, or of a handoff
 	fits     bool   // the caller's buffer is large enough, or truncation is accepted
 	claiming bool   // it counts in sharedIndex.claiming
 	volatile bool   // a nonpersistent message is taken without a unit of work, and not yet removed
@@ -68,6 +68,7 @@ func (c *Conn) get(ctx context.Context, hobj Handle, md *mqi.MD, gmo *mqi.GMO, m
 		return nil, 0, err
 	}
 	defer func() { c.getDone(h, md, gmo, n, err) }()
+	defer c.got.dropProperties()
 	g := &getting{}
 	if over, err := g.validate(c, h, md, gmo, max); over {
 		h.releaseLocks()

@@ -104,6 +104,15 @@ func joined(h *msghead.Head) { h.MD.MsgFlags |= mdcheck.SegmentFlags }
 // headPair has the headers of the last two messages that a connection has read.
 type headPair [2]*msghead.Head
 
+// dropProperties keeps an idle connection from holding them.
+func (p *headPair) dropProperties() {
+	for _, head := range p {
+		if head != nil {
+			head.Props = nil
+		}
+	}
+}
+
 // decode decodes the header of the nth part. The connection uses two headers in turn for first parts, so that a
 // message shares its strings with the previous one.
 func (g *getting) decode(b []byte, n int) (*msghead.Head, error) {
