@@ -3,7 +3,6 @@ package paths
 import (
 	"os"
 	"os/user"
-	"path/filepath"
 	"slices"
 	"strconv"
 )
@@ -28,22 +27,6 @@ func HasMQMLayout() bool {
 
 // InMQMLayout reports whether a data directory is that of IBM's layout. Its name alone does not make it so.
 func InMQMLayout(dir string) bool { return dir == MQMDataDir && HasMQMLayout() }
-
-// DefaultAdminGroup returns the administrators' group of a queue manager whose qm.ini names none. It is blank outside IBM's layout,
-// and for a directory that mqm does not own, because mqm could not give that to the group.
-func DefaultAdminGroup(dir string) string {
-	if !InMQMLayout(filepath.Dir(dir)) {
-		return ""
-	}
-	info, err := os.Stat(dir)
-	if err != nil {
-		return ""
-	}
-	if owner, _ := Owner(info); userName(owner) != MQMUser {
-		return ""
-	}
-	return MQMUser
-}
 
 // administersMQM reports whether the host has IBM's layout, and this process runs as root, as mqm or in the group mqm.
 func administersMQM() bool {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
@@ -21,7 +20,7 @@ var urlUser = regexp.MustCompile(`://.*@`)
 // Read reads dir/qm.ini, then the files that its AutoConfig stanza names, then the *.ini of overrides. An unknown
 // key is a warning, so that a file written for IBM MQ does not prevent a start; a known key with a bad value is an error.
 func Read(dir string, overrides ...string) (Config, error) {
-	c := Config{AdminGroup: paths.DefaultAdminGroup(dir)}
+	var c Config
 	if err := c.read(filepath.Join(dir, FileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return c, err
 	}
