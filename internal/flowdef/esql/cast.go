@@ -154,8 +154,10 @@ func castToNumber(v Value, t declType) (Value, error) {
 			return Value{}, noCast(v, t)
 		}
 		v = Int(int64(n))
-	case Interval: // of one field only
+	case Interval: // of one field only, or LOCAL_TIMEZONE
 		switch {
+		case v.zone && v.unit == (unit{uHour, uMinute}):
+			v = Int(v.n / usMinute)
 		case v.unit.first != v.unit.last:
 			return Value{}, noCast(v, t)
 		case v.unit.first == uSecond:

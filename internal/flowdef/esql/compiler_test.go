@@ -120,7 +120,7 @@ func TestSharingDoesNotChangeResults(t *testing.T) {
 	})
 }
 
-func TestLocalTimezoneIsInMinutes(t *testing.T) {
+func TestLocalTimezoneCastsToMinutes(t *testing.T) {
 	table(t, `
 	CAST(LOCAL_TIMEZONE AS INTEGER) / 60             => 1
 	CAST(LOCAL_TIMEZONE AS INTERVAL HOUR TO MINUTE)  => INTERVAL '1:00'

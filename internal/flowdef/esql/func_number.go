@@ -240,9 +240,6 @@ func extractDate(field string, day int64) (Value, error) {
 
 func extractInterval(field string, v Value) (Value, error) {
 	u := unitOf(field)
-	if v.zone { // programs split the offset into hours and minutes
-		v.unit.first = min(v.unit.first, uHour)
-	}
 	if u == 0 || u < v.unit.first || u > v.unit.last {
 		return Value{}, fail(0, "EXTRACT %s: an INTERVAL %s has no such field", field, v.unit)
 	}
@@ -286,7 +283,7 @@ func (x *special) eval(m *machine) (Value, error) {
 	case "CURRENT_GMTTIMESTAMP":
 		return moment(GMTTimestamp, gmt)
 	case "LOCAL_TIMEZONE":
-		return Value{kind: Interval, n: m.zone, unit: unit{uMinute, uMinute}, zone: true}, nil
+		return Value{kind: Interval, n: m.zone, unit: unit{uHour, uMinute}, zone: true}, nil
 	case "MESSAGEFLOWLABEL":
 		return Char(m.inv.MessageFlowLabel), nil
 	case "NODELABEL":
