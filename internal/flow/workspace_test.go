@@ -216,17 +216,12 @@ func TestTheReportOfADeploymentIsLimited(t *testing.T) {
 	})
 }
 
-func TestScriptsMustFitInTheMemoryBudget(t *testing.T) {
+func TestScriptsAreNotLimitedByTheSoftBudget(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Env: []string{"GOMEMLIMIT=100MiB"}}), t}
 	comments := func(megabytes int) string { return strings.Repeat("*"+strings.Repeat(" ", 998)+"\n", 1000*megabytes) }
-	if _, err := s.tryDeploy(comments(24) + chainOfNodes(2)); err == nil || !strings.Contains(err.Error(), "memory budget of 100 MiB") {
-		t.Fatal(err)
-	}
-	for range 2 { // each returns its room
-		s.deploy(comments(12)+chainOfNodes(2), false)
-	}
+	s.deploy(comments(40)+chainOfNodes(2), false)
 }
 
 func TestSharedCodeKeepsTheScopesOfVariables(t *testing.T) {

@@ -18,10 +18,10 @@ const (
 	costPerBodyByte = 4
 )
 
-var errNoRoom = errors.New("no room in the memory budget")
+var errNoRoom = errors.New("no room within the memory limit")
 
-// newScriptsQuota limits the scripts of all deployments and comparisons. It refuses only what alone would exceed the memory budget.
-func newScriptsQuota() *membudget.Quota { return &membudget.Quota{Size: membudget.Limit()} }
+// newScriptsQuota limits the scripts of all deployments and comparisons. It refuses only what alone would exceed the hard limit.
+func newScriptsQuota() *membudget.Quota { return &membudget.Quota{Size: membudget.Hard()} }
 
 // scriptsBody charges a quota for what is read from a request.
 type scriptsBody struct {
@@ -54,9 +54,9 @@ func (b *scriptsBody) decode(w http.ResponseWriter, r *http.Request, into any, s
 		b.release()
 		b.charged = 0
 		_, _ = io.Copy(io.Discard, b.body) // a client that is still sending would miss the reply
-		return exchange.Refuse("MQWB9103E", "the scripts do not fit in the queue manager's memory budget of %d MiB, which allows %d MiB "+
-			"for all requests together; send fewer at a time, or raise the budget",
-			membudget.Limit()>>20, b.quota.Size/costPerBodyByte/4*3>>20)
+		return exchange.Refuse("MQWB9103E", "the scripts do not fit in the queue manager's memory limit of %d MiB, which allows %d MiB "+
+			"for all requests together; send fewer at a time, or give it more memory",
+			b.quota.Size>>20, b.quota.Size/costPerBodyByte/4*3>>20)
 	case err != nil:
 		return exchange.Refuse("MQWB9103E", "the body must be %s, each with a name and a text in base64: %v", shape, err)
 	}

@@ -3,24 +3,22 @@ package web
 import (
 	"net/http"
 	"net/http/httptest"
-	"runtime/debug"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 )
 
-func TestScriptsCanTakeThreeSixteenthsOfTheBudget(t *testing.T) {
-	const budget = 16 << 20
-	previous := debug.SetMemoryLimit(budget)
+func TestScriptsCanTakeThreeSixteenthsOfTheMemoryLimit(t *testing.T) {
+	const limit = 16 << 20
 	quota := newScriptsQuota()
-	debug.SetMemoryLimit(previous)
+	quota.Size = limit
 	send := func(size int) (*scriptsBody, error) {
 		text := `[{"name":"s","text":"` + strings.Repeat("AAAA", size/3) + `"}]`
 		body, request := &scriptsBody{quota: quota}, httptest.NewRequest(http.MethodPost, "/", strings.NewReader(text))
 		return body, body.decode(httptest.NewRecorder(), request, new([]diff.Script), "scripts")
 	}
-	const fitting = budget/16*3 - 100
+	const fitting = limit/16*3 - 100
 	for range 2 { // neither a refused request nor a finished one keeps its room
 		first, err := send(fitting)
 		if err != nil {
