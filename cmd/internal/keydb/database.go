@@ -45,7 +45,7 @@ func Create(name, password string, stash bool, fill func(*DB) error) error {
 			return err
 		}
 	}
-	if err := db.addCompanions(); err != nil {
+	if err := addCompanions(name); err != nil {
 		return err
 	}
 	return db.save()

@@ -35,7 +35,7 @@ func Existing(name, storeType string) string {
 	return name
 }
 
-// NewName returns the name of a database to create. A name without a suffix gets that of its type.
+// NewName returns the name of a converted database. A name without a suffix gets that of its type.
 func NewName(name, storeType string) string {
 	if isFile(name) || filepath.Ext(name) != "" {
 		return name
@@ -43,12 +43,28 @@ func NewName(name, storeType string) string {
 	return name + cmp.Or(suffixes[storeType], ".kdb")
 }
 
-// addCompanions creates the empty files that IBM's tools write beside a .kdb file, because scripts copy them and set their modes.
-func (db *DB) addCompanions() error {
-	if !auth.IsKDBName(db.name) {
+// LinkWithSuffix makes a database without a suffix also available under the name that IBM's tools give it, unless that is taken.
+func LinkWithSuffix(name, storeType string) error {
+	if filepath.Ext(name) != "" {
 		return nil
 	}
-	stem := strings.TrimSuffix(db.name, filepath.Ext(db.name))
+	link := name + cmp.Or(suffixes[storeType], ".kdb")
+	if _, err := os.Lstat(link); err == nil {
+		return nil
+	}
+	err := atFile(link, func(at string) error { return os.Symlink(filepath.Base(name), at) })
+	if err != nil {
+		return err
+	}
+	return addCompanions(link)
+}
+
+// addCompanions creates the empty files that IBM's tools write beside a .kdb file, because scripts copy them and set their modes.
+func addCompanions(database string) error {
+	if !auth.IsKDBName(database) {
+		return nil
+	}
+	stem := strings.TrimSuffix(database, filepath.Ext(database))
 	for name, content := range map[string][]byte{stem + ".rdb": nil, stem + ".crl": auth.EmptyCRLDatabase()} {
 		if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
 			continue

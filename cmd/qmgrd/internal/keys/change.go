@@ -19,7 +19,7 @@ import (
 )
 
 func createDatabase(c *call) error {
-	name := keydb.NewName(c.Flags["-db"], c.Flags["-type"])
+	name := c.Flags["-db"]
 	secret, err := c.newPassword(name)
 	if err != nil {
 		return err
@@ -27,7 +27,15 @@ func createDatabase(c *call) error {
 	if strings.ContainsFunc(secret, func(r rune) bool { return r > 0xFFFF }) { // go-pkcs12 takes only UCS-2
 		fmt.Fprintln(c.Stderr, "warning: the password has a character above U+FFFF, such as an emoji, so this database can hold no keys")
 	}
-	return keydb.Create(name, secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+	err = keydb.Create(name, secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+	if err != nil {
+		return err
+	}
+	err = keydb.LinkWithSuffix(name, c.Flags["-type"])
+	if err != nil { // some file systems have no links
+		fmt.Fprintf(c.Stderr, "warning: %s was created, but not all the files beside it: %v\n", name, err)
+	}
+	return nil
 }
 
 func (c *call) newPassword(db string) (string, error) {
