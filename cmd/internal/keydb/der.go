@@ -52,6 +52,8 @@ func parsePKCS7(der []byte) ([]*x509.Certificate, error) {
 	return x509.ParseCertificates(file.Signed.Certificates.Bytes)
 }
 
+var errNotTrusted = errors.New("the file marks it as not trusted for TLS; to trust it, drop the mark with openssl x509")
+
 // tlsUses are serverAuth, clientAuth and anyExtendedKeyUsage.
 var tlsUses = []string{"1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2", "2.5.29.37.0"}
 
@@ -70,7 +72,7 @@ func checkTrustSettings(der []byte) error {
 	}
 	isTLS := func(use asn1.ObjectIdentifier) bool { return slices.Contains(tlsUses, use.String()) }
 	if slices.ContainsFunc(uses.Rejected, isTLS) || len(uses.Trusted) > 0 && !slices.ContainsFunc(uses.Trusted, isTLS) {
-		return errors.New("the file marks it as not trusted for TLS; remove it from the file, or drop the mark with openssl x509")
+		return errNotTrusted
 	}
 	return nil
 }

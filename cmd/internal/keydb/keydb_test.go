@@ -37,12 +37,12 @@ func TestSavedFormsOfCertificatesReadAlike(t *testing.T) {
 		forms = append(forms, strings.ReplaceAll(text, "\n", lineEnd))
 	}
 	for _, form := range forms {
-		if certs, err := parseCertificates([]byte(form)); err != nil || len(certs) != 1 || !certs[0].Equal(cert) {
+		if certs, err := parseCertificates([]byte(form), func(error) {}); err != nil || len(certs) != 1 || !certs[0].Equal(cert) {
 			t.Errorf("%q: %v", form, err)
 		}
 	}
 	for _, damaged := range []string{"", text + text[:100], text[:100] + text, strings.ReplaceAll(text, Certificate, Request)} {
-		if _, err := parseCertificates([]byte(damaged)); err == nil {
+		if _, err := parseCertificates([]byte(damaged), func(error) {}); err == nil {
 			t.Errorf("%q was accepted", damaged)
 		}
 	}
@@ -60,7 +60,7 @@ func FuzzCertificates(f *testing.F) {
 	signed := wrap(asn1.ClassUniversal, asn1.TagSequence, "\x02\x01\x01\x31\x00\x30\x00"+wrap(asn1.ClassContextSpecific, 0, string(cert.Raw)))
 	f.Add([]byte(wrap(asn1.ClassUniversal, asn1.TagSequence, signedDataOID+wrap(asn1.ClassContextSpecific, 0, signed))))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		certs, err := parseCertificates(data)
+		certs, err := parseCertificates(data, func(error) {})
 		if (err == nil) != (len(certs) > 0) || holdsOnly(data, Certificate) && len(certs) != 1 {
 			t.Fatalf("%d certificates, %v", len(certs), err)
 		}

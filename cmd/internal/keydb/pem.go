@@ -52,10 +52,14 @@ func decodeBlocks(data []byte, kinds ...string) (blocks [][]byte, err error) {
 	return blocks, nil
 }
 
-func parseCertificates(data []byte) (certs []*x509.Certificate, err error) {
+func parseCertificates(data []byte, warn func(error)) (certs []*x509.Certificate, err error) {
 	blocks, err := decodeBlocks(data, certificateTypes...)
 	for _, der := range blocks {
 		found, err := parseDER(der)
+		if errors.Is(err, errNotTrusted) {
+			warn(err)
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -64,16 +68,20 @@ func parseCertificates(data []byte) (certs []*x509.Certificate, err error) {
 			return nil, fmt.Errorf("it has more than the limit of %d entries", maxBlocks)
 		}
 	}
+	if err == nil && len(certs) == 0 {
+		return nil, errors.New("it has no certificate that is trusted for TLS")
+	}
 	return certs, err
 }
 
 // ReadCertificates returns the certificates of a PEM, DER or PKCS#7 file. There is at least one.
-func ReadCertificates(name string) ([]*x509.Certificate, error) {
+// It skips those that the file marks as not trusted, and calls warn for each.
+func ReadCertificates(name string, warn func(error)) ([]*x509.Certificate, error) {
 	data, _, err := readFile(name)
 	if err != nil {
 		return nil, err
 	}
-	certs, err := parseCertificates(data)
+	certs, err := parseCertificates(data, warn)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

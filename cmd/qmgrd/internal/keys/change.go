@@ -124,8 +124,10 @@ func createRequest(c *call) error {
 	})
 }
 
+func (c *call) warnOfSkipped(why error) { fmt.Fprintln(c.Stderr, "warning: skipped", why) }
+
 func receive(c *call) error {
-	certs, err := keydb.ReadCertificates(c.Flags["-file"])
+	certs, err := keydb.ReadCertificates(c.Flags["-file"], c.warnOfSkipped)
 	if err != nil {
 		return err
 	}
@@ -139,7 +141,7 @@ func receive(c *call) error {
 }
 
 func add(c *call) error {
-	certs, err := keydb.ReadCertificates(c.Flags["-file"])
+	certs, err := keydb.ReadCertificates(c.Flags["-file"], c.warnOfSkipped)
 	if err != nil {
 		return err
 	}
