@@ -218,25 +218,34 @@ func TestDeploymentKeepsInputsWired(t *testing.T) {
 	t.Parallel()
 	const nodes = "IN MQINPUT QNAME(F.IN); OUT MQOUTPUT QNAME(O.OUT); "
 	for name, script := range map[string]string{
-		"no wire":            flowScript("F", nodes),
-		"half a path":        flowScript("F", nodes+"P PASSTHRU; IN > P"),
-		"only a trace":       flowScript("F", nodes+"T TRACE; IN > T"),
-		"only error paths":   flowScript("F", nodes+"P FLOWORD; IN > P; IN.CATCH > OUT; P.FAILURE > OUT"),
-		"another flow":       "DELETE FLOW(F)\n" + flowScript("G", nodes),
-		"stopped until then": strings.TrimSuffix(flowScript("F", nodes), "START FLOW(F)\n"),
+		"no wire":          flowScript("F", nodes),
+		"half a path":      flowScript("F", nodes+"P PASSTHRU; IN > P"),
+		"only a trace":     flowScript("F", nodes+"T TRACE; IN > T"),
+		"only error paths": flowScript("F", nodes+"P FLOWORD; IN > P; IN.CATCH > OUT; P.FAILURE > OUT"),
+		"another flow":     "DELETE FLOW(F)\n" + flowScript("G", nodes),
 	} {
 		scenario(t, name, func(r *rig) {
 			r.flow("F", nodes+"IN > OUT")
-			r.contains(r.deploy(script, false), "queue F.IN would no longer reach", "Nothing was changed")
+			cutOff, _, _ := strings.Cut(script, "START FLOW")
+			r.contains(r.deploy(cutOff, false), "queue F.IN would no longer reach", "Nothing was changed")
 			r.put("F.IN", "kept")
 			r.want("O.OUT", "kept")
-			r.contains(r.deploy(script, true), "would no longer reach", "Deployed")
+			r.contains(r.deploy(cutOff, true), "would no longer reach", "Deployed")
+		})
+		scenario(t, name+", started by its script", func(r *rig) {
+			r.flow("F", nodes+"IN > OUT")
+			r.contains(r.deploy(script, false), "reach no node that sends", "Deployed")
 		})
 	}
 	scenario(t, "a browsing input", func(r *rig) {
 		const browsing = "IN MQINPUT QNAME(F.IN) BROWSE(YES); OUT MQOUTPUT QNAME(O.OUT); "
 		r.flow("F", browsing+"IN > OUT")
 		r.contains(r.deploy(flowScript("F", browsing), false), "reach no node", "Deployed")
+	})
+	scenario(t, "a change after START FLOW", func(r *rig) {
+		r.flow("F", nodes+"IN > OUT")
+		r.contains(r.deploy(flowScript("F", nodes+"IN > OUT")+"STOP FLOW(F); DELETE FNODE(OUT) FLOW(F)", false),
+			"would no longer", "Nothing was changed")
 	})
 	scenario(t, "other loose ends", func(r *rig) {
 		r.contains(r.deploy(flowScript("F", nodes), false), "Note: flow F: node IN: the OUT terminal", "reach no node", "Deployed")

@@ -82,7 +82,7 @@ func (d *deployment) checkWiringOf(f *flow, old oldWiring, willRun bool) {
 	for _, n := range f.graph.Nodes {
 		switch source := d.scratch.sourceOfNode(n); {
 		case !n.IsInput() || reaches[graph.Terminal{Node: n.Name, Name: "OUT"}] == graph.Sender:
-		case willRun && loses(n, "OUT") && !n.Yes("BROWSE"):
+		case willRun && loses(n, "OUT") && !n.Yes("BROWSE") && !d.IsComplete(name):
 			d.objectTo("flow %s: node %s: messages from %s would no longer reach a node that sends them; check that the script is complete",
 				name, n.Name, source)
 		default:

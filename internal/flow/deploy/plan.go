@@ -26,6 +26,7 @@ var flowClasses = []objdef.Class{graph.ClassFlow, graph.ClassNode, graph.ClassWi
 type Plan struct {
 	Report
 	Changes map[qmgr.Key]*objdef.Def // of flows, their parts, ESQL and policies; nil deletes
+	edits   map[string]edits         // by flow
 	Runs    map[string]bool          // by flow: its last START (true) or STOP (false)
 	Defined map[string]bool          // the flows that the scripts define from the beginning
 	Stops   []string                 // the flows that the scripts stop, in order
@@ -49,7 +50,8 @@ type Trial struct {
 
 // Plan tries the scripts. The report has every command that would fail.
 func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Plan, error) {
-	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, Defined: map[string]bool{}, id: id}
+	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, Defined: map[string]bool{}, id: id,
+		edits: map[string]edits{}}
 	for _, script := range request.Scripts {
 		p := &planner{Trial: t, plan: plan, file: script.Name}
 		var run mqsc.Executor = p
@@ -141,11 +143,35 @@ func (p *planner) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Synt
 	case forFlows:
 		plan.addNote(false, note, diff.Problems(reply)...)
 		plan.follow(t, note)
+		plan.followEdits(t, p.file)
 	default:
 		plan.others = append(plan.others, step{note, c})
 	}
 	return nil
 }
+
+// edits records which scripts change a flow.
+type edits struct {
+	file    string // the last one
+	several bool
+	started bool // that script has START FLOW after the last change
+}
+
+func (p *Plan) followEdits(t *tried, file string) {
+	for _, change := range t.Changes {
+		if change.Key.Class == graph.ClassFlow {
+			old, edited := p.edits[change.Key.Name]
+			p.edits[change.Key.Name] = edits{file: file, several: old.several || edited && old.file != file}
+		}
+	}
+	if e, edited := p.edits[t.command.Name]; edited && t.command.Verb == "START" && e.file == file {
+		e.started = true
+		p.edits[t.command.Name] = e
+	}
+}
+
+// IsComplete reports whether one script makes all changes to a flow and then starts it. A script that was cut off lacks that START FLOW.
+func (p *Plan) IsComplete(flow string) bool { return p.edits[flow].started && !p.edits[flow].several }
 
 // follow adds the effect of a command for a flow.
 func (p *Plan) follow(t *tried, note diff.Note) {
