@@ -26,7 +26,7 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 
 func (r *rig) examine() []diagnosis.Finding {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
-	return diagnosis.Abridge(examiner.Examine(nil, true))
+	return diagnosis.Nested(diagnosis.Abridge(examiner.Examine(nil, true)))
 }
 
 func (r *rig) findings() string { return findingsText(r.examine()) }

@@ -11,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// Which finding is the effect of which. Examine sets CausedBy, and Abridge moves the effects below their causes. They are two
+// Which finding is the effect of which. Examine sets CausedBy, and Abridge lists the effects below their causes. They are two
 // steps because a caller may first remove what its user may not see.
 
 // Ref identifies a finding.
@@ -156,13 +156,13 @@ func holdingQueue(m *qmgr.Manager, name string) string {
 // maxCauseDepth is more than any chain of causes, such as that from a refusal over a full queue to a channel.
 const maxCauseDepth = 8
 
-// nest moves each finding below the first cause of its chain. A cause is severe if one of its effects is.
-func nest(all []Finding) (roots []Finding) {
+// effectsByCause assigns each finding to the first cause of its chain. The keys are indexes of all.
+func effectsByCause(all []Finding) (effects map[int][]Finding, isEffect map[int]bool) {
 	index := map[Ref]int{}
 	for i, f := range slices.Backward(all) {
 		index[f.ref()] = i
 	}
-	effects, isEffect := map[int][]Finding{}, map[int]bool{}
+	effects, isEffect = map[int][]Finding{}, map[int]bool{}
 	for i, f := range all {
 		root := i
 		for range maxCauseDepth {
@@ -177,12 +177,22 @@ func nest(all []Finding) (roots []Finding) {
 			effects[root] = append(effects[root], f)
 		}
 	}
-	for i, f := range all {
-		if !isEffect[i] {
-			f.Effects = effects[i]
+	return effects, isEffect
+}
+
+// Nested prepares an abridged list for display: effects appear only below their cause, which is severe if one of them is.
+func Nested(list []Finding) (roots []Finding) {
+	isEffect := map[Ref]bool{}
+	for _, f := range list {
+		for _, effect := range f.Effects {
+			isEffect[effect.ref()] = effect.Name != ""
+		}
+	}
+	for _, f := range list {
+		if !isEffect[f.ref()] {
 			f.Severe = f.Severe || slices.ContainsFunc(f.Effects, func(effect Finding) bool { return effect.Severe })
 			roots = append(roots, f)
 		}
 	}
-	return roots
+	return severeFirst(roots)
 }

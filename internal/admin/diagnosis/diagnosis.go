@@ -71,38 +71,47 @@ func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered()))
 }
 
-// Abridge returns one finding for each cause, with its effects. On both levels it lists the first findings of each problem and
-// counts the rest. The severe ones come first.
+// Abridge lists the first findings of each problem and counts the rest. The severe ones come first. Programs search the list, so it
+// includes the effects, which each cause repeats in Effects. Effects do not displace other findings.
 func Abridge(all []Finding) []Finding {
-	list := firstOfEachProblem(nest(all))
-	for i := range list {
-		list[i].Effects = firstOfEachProblem(list[i].Effects)
+	all = slices.Clone(all)
+	effects, isEffect := effectsByCause(all)
+	for i, list := range effects {
+		all[i].Effects = firstOfEachProblem(list, nil)
 	}
-	return list
+	return firstOfEachProblem(all, isEffect)
 }
 
-func firstOfEachProblem(all []Finding) []Finding {
-	var severe, others []Finding
-	counts, severeUnlisted := map[string]int{}, map[string]bool{}
-	for _, f := range all {
-		counts[f.Problem]++
-		if f.Severe && counts[f.Problem] > maxPerProblem {
-			severeUnlisted[f.Problem] = true
-		}
-	}
-	listed := map[string]int{}
-	for _, f := range all {
-		listed[f.Problem]++
+func firstOfEachProblem(all []Finding, isEffect map[int]bool) []Finding {
+	var list []Finding
+	seen, causes, unlisted, counter := map[string]int{}, map[string]int{}, map[string]int{}, map[string]int{}
+	for i, f := range all {
 		f.Manual = f.section()
-		if listed[f.Problem] == maxPerProblem+1 {
-			f.Effects = nil
-			f.Severe, f.Name, f.Cause = severeUnlisted[f.Problem], "", fmt.Sprintf("%d more", counts[f.Problem]-maxPerProblem)
+		seen[f.Problem]++
+		if !isEffect[i] {
+			causes[f.Problem]++
 		}
-		switch {
-		case listed[f.Problem] > maxPerProblem+1:
-		case f.Severe:
+		if seen[f.Problem] <= maxPerProblem || !isEffect[i] && causes[f.Problem] <= maxPerProblem {
+			list = append(list, f)
+			continue
+		}
+		unlisted[f.Problem]++
+		if unlisted[f.Problem] == 1 {
+			counter[f.Problem] = len(list)
+			list = append(list, Finding{Kind: f.Kind, Problem: f.Problem, Manual: f.Manual})
+		}
+		rest := &list[counter[f.Problem]]
+		rest.Severe, rest.Cause = rest.Severe || f.Severe, fmt.Sprintf("%d more", unlisted[f.Problem])
+	}
+	return severeFirst(list)
+}
+
+func severeFirst(list []Finding) []Finding {
+	var severe, others []Finding
+	for _, f := range list {
+		if f.Severe {
 			severe = append(severe, f)
-		default:
+		} else {
 			others = append(others, f)
 		}
 	}

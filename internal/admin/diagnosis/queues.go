@@ -156,17 +156,20 @@ func ConsumingMembers(m *qmgr.Manager, queue *qmgr.Def) int {
 func (e *Examiner) ofQueues(admin bool, causes *causes) (list []Finding) {
 	queues := qmgr.OccupiedQueues(e.Manager)
 	slices.SortStableFunc(queues, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
-	listed := map[string]int{}
+	seen, listed := map[string]int{}, map[string]int{}
 	for i := range queues {
 		found := e.problemsOf(&queues[i], admin)
 		if len(found) == 0 || found[0].name == uncommitted { // ofUnits reports the old units
 			continue
 		}
 		f := Finding{Severe: found[0].severe, Kind: "queue", Name: queues[i].Name, Problem: found[0].name}
+		seen[f.Problem]++
 		if sender, waits := causes.senderOf(queues[i].Def, f.Problem); waits {
 			f.CausedBy = sender.Ref
 			if withoutError := e.problemsOf(&queues[i], false); sender.listed && len(withoutError) > 0 { // the channel's finding has it
 				f.Cause = withoutError[0].cause()
+			} else if seen[f.Problem] <= maxPerProblem {
+				f.Cause = found[0].cause()
 			}
 		} else if flow := causes.readerOf(&queues[i], f.Problem); flow != "" {
 			f.CausedBy, f.Cause = StoppedFlow(flow), fmt.Sprintf("depth %d of %d", queues[i].Depth, queues[i].Max)

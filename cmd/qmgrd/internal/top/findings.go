@@ -11,6 +11,7 @@ import (
 // findingLines draws a heading, findings and a blank line, or nothing if there are none. A finding ends with its advice, so one that
 // begins within the usual number of lines is completed, or else left out. Only the first is ever cut, at limit.
 func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
+	list = diagnosis.Nested(list)
 	var lines []topLine
 	shown := 0
 	for ; shown < len(list) && len(lines) < usual; shown++ {
@@ -32,6 +33,7 @@ func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
 
 // allFindings fills h lines with the findings that scrolling has reached, each with its section of the manual.
 func (v *View) allFindings(list []diagnosis.Finding, w, h int) []topLine {
+	list = diagnosis.Nested(list)
 	table := []topLine{{}}
 	for i, f := range list {
 		if i > 0 {

@@ -53,9 +53,10 @@ func (v *View) Text(columns int) string {
 
 // recentLines keeps past events from pushing the present state off a screen.
 func (m *Manager) recentLines(margin string, columns int) (lines []string, isCut bool) {
-	for i, f := range m.Recent {
+	recent := m.withoutEffects(m.Recent)
+	for i, f := range recent {
 		if columns > 0 && i == maxRecent {
-			return append(lines, fmt.Sprintf("%s· Recently: %d more\n", margin, len(m.Recent)-i)), true
+			return append(lines, fmt.Sprintf("%s· Recently: %d more\n", margin, len(recent)-i)), true
 		}
 		lines = append(lines, textwrap.Text(margin+"· ", margin+"  ", textfile.Escape("Recently: "+f.text()), columns))
 	}
@@ -83,6 +84,18 @@ func (m *Manager) heading() string {
 	return text
 }
 
+// withoutEffects leaves out the findings that are drawn below their cause.
+func (m *Manager) withoutEffects(list []Finding) []Finding {
+	key := func(f Finding) [3]string { return [3]string{f.Kind, f.Name, f.Problem} }
+	isEffect := map[[3]string]bool{}
+	for _, f := range m.Findings {
+		for _, effect := range f.Effects {
+			isEffect[key(effect)] = effect.Name != ""
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return isEffect[key(f)] })
+}
+
 // detail is a line below a queue manager.
 type detail struct{ mark, text string }
 
@@ -96,7 +109,7 @@ func (m *Manager) details() (lines []detail) {
 	for _, link := range m.Links {
 		lines = append(lines, detail{"→ ", link.text()})
 	}
-	for _, f := range m.Findings {
+	for _, f := range m.withoutEffects(m.Findings) {
 		lines = append(lines, detail{"! ", f.text()})
 		for _, effect := range f.Effects {
 			lines = append(lines, detail{"  ↳ ", effect.text()})

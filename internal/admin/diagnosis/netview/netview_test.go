@@ -113,7 +113,7 @@ func FuzzMessages(f *testing.F) {
 func TestNarrowDrawingBreaksBetweenWordsAndKeepsItsLines(t *testing.T) {
 	retrying := Finding{Kind: "channel", Name: "A.B", Problem: "Retrying", Cause: "the connection was refused",
 		Effects: []Finding{{Kind: "queue", Name: "B", Problem: "Full", Cause: "depth 5000 of 5000"}}}
-	v := View{Managers: []Manager{{Report: Report{Name: "A", Findings: []Finding{retrying}}, State: Problem},
+	v := View{Managers: []Manager{{Report: Report{Name: "A", Findings: []Finding{retrying, retrying.Effects[0]}}, State: Problem},
 		{Report: Report{Name: "B"}, State: Unknown, Via: "A"}}}
 	const want = `A  PROBLEM
 │  ! Retrying: channel A.B: the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -18,13 +18,13 @@ func waitCauses(t *testing.T, n *testnet.Node, want string) (reply []byte) {
 	got := ""
 	defer func() { t.Log(got) }()
 	testnet.Eventually(t, want, func() bool {
-		var top struct{ Findings []netview.Finding }
+		var top struct{ Findings []diagnosis.Finding }
 		reply = n.Request(http.MethodGet, "/qmgrd/top")
 		if err := json.Unmarshal(reply, &top); err != nil {
 			t.Fatal(err)
 		}
 		var causes []string
-		for _, f := range top.Findings {
+		for _, f := range diagnosis.Nested(top.Findings) {
 			if f.Problem == "No listener" { // a simulated one is not bound
 				continue
 			}
@@ -55,6 +55,11 @@ func TestAChannelIsOneFindingWithItsEffects(t *testing.T) {
 		if strings.Count(reply, "no channel of that name") != 1 || !strings.Contains(reply, `"manual":"channels#troubleshooting"`) {
 			t.Errorf("the error must appear once, with its section: %s", reply)
 		}
+		for _, effect := range []string{`"problem":"Full"`, `"problem":"Refused with 2053"`} {
+			if strings.Count(reply, effect) != 2 {
+				t.Errorf("%s must be in findings and in its cause's effects: %s", effect, reply)
+			}
+		}
 		a.WaitNetwork("! Retrying: channel A.B", "  ↳ Full: queue B")
 
 		a.MQSC("ALTER QLOCAL(B) MAXDEPTH(100) GET(DISABLED)\nCLEAR QLOCAL(UNREAD)")
@@ -76,7 +81,7 @@ func TestEffectsDoNotDisplaceOtherFindings(t *testing.T) {
 		}
 		a.MQSC("DEFINE QLOCAL(OWN) GET(DISABLED)")
 		a.Put("OWN", "1")
-		waitCauses(t, a, strings.Join(want[:10], "; ")+"; Stopped ; Get disabled OWN")
+		waitCauses(t, a, "Get disabled ; Get disabled OWN; "+strings.Join(want[:10], "; ")+"; Stopped ")
 		a.WaitTop("OWN Get disabled depth 1 of 5000", "2 more")
 	})
 }

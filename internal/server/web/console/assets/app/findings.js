@@ -19,3 +19,14 @@ export const effectList = (f, subject) => f.effects && h('ul', { class: 'effects
 export const findingBlock = (f, past) => h('div', { class: 'finding' },
   h('p', {}, past ? badge('muted', `Recently: ${f.problem}`) : problemBadge(f), h('strong', {}, f.name && `${f.kind} ${f.name}`)),
   h('p', {}, f.cause, ' ', helpLink(f)), effectList(f, effect => effect.name));
+
+/**
+ * Leaves out the findings that are shown below their cause. A cause is severe if one of its effects is.
+ * @param {Finding[]} [list] @param {Finding[]} [causes]
+ */
+export function nested(list = [], causes = list) {
+  const effects = causes.flatMap(f => f.effects ?? []).filter(effect => effect.name);
+  return list.filter(f => !effects.some(effect => effect.kind === f.kind && effect.name === f.name && effect.problem === f.problem))
+    .map(f => ({ ...f, severe: f.severe || (f.effects ?? []).some(effect => effect.severe) }))
+    .sort((a, b) => Number(b.severe) - Number(a.severe));
+}

@@ -1,7 +1,7 @@
 // The state of the queue manager as a whole.
 import { get } from './api.js';
 import { h, update } from './dom.js';
-import { effectList, problemBadge } from './findings.js';
+import { effectList, nested, problemBadge } from './findings.js';
 import { bytes, count, dateTime, duration, number } from './format.js';
 import { helpLink } from './manual.js';
 import { Traffic } from './traffic.js';
@@ -35,7 +35,8 @@ export function overviewView(view) {
     return () => {
       traffic.add(queues);
       update(content, note(`${status.status} · Started ${dateTime(o.started)} · qmgrd ${o.version}`),
-        stack(...(status.warnings ?? []).map(text => h('p', { class: 'notice warn' }, text))), findingTable(o.findings ?? []), traffic.charts(),
+        stack(...(status.warnings ?? []).map(text => h('p', { class: 'notice warn' }, text))),
+        findingTable(nested(o.findings)), traffic.charts(),
         columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(status)));
     };
   });

@@ -1,7 +1,7 @@
 // Shows what every queue manager of the network reports, as qmgrd network does.
 import { send } from './api.js';
 import { h, svg, update } from './dom.js';
-import { findingBlock } from './findings.js';
+import { findingBlock, nested } from './findings.js';
 import { count, dateTime, duration, number } from './format.js';
 import { Pager } from './pager.js';
 import { badge, bar, button, stack, statusBadge, table } from './widgets.js';
@@ -103,8 +103,8 @@ function backlog(l) {
 /** Lists what is wrong on one queue manager, if anything is. @param {Manager} m */
 function findingCard(m) {
   const notes = [m.reason, m.partial && 'You are not an administrator there, and see only what you may display.'].filter(Boolean);
-  const content = [...notes.map(text => h('p', { class: 'wrap' }, text)), ...(m.findings ?? []).map(f => findingBlock(f)),
-    ...(m.recent ?? []).map(f => findingBlock(f, true))];
+  const content = [...notes.map(text => h('p', { class: 'wrap' }, text)), ...nested(m.findings).map(f => findingBlock(f)),
+    ...nested(m.recent, m.findings).map(f => findingBlock(f, true))];
   return content.length > 0 && h('section', { class: 'card stack', 'aria-label': `Findings of ${m.name}` },
     bar(h('h3', {}, m.name), badge(TONES[m.state], m.state)), ...content);
 }
