@@ -35,7 +35,7 @@ func (f Finding) IsPast() bool {
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 	listed := map[string]int{}
-	for _, t := range byCause(m.Discards().Refusals()) {
+	for _, t := range byCause(m, m.Discards().Refusals()) {
 		if t.Code == 0 { // a missing trigger message, which the queue's finding explains
 			continue
 		}
@@ -67,13 +67,22 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 	return list
 }
 
-// byCause joins the tallies that differ only in their application, because an MQTT or AMQP client may have a new id for each
+func isMQTTLogin(m *qmgr.Manager, t discard.Tally) bool {
+	channel := m.Lookup(qmgr.ClassChannel, t.Object)
+	if t.Call != "MQCONN" || channel == nil {
+		return false
+	}
+	d := channel.Def()
+	return d != nil && d.Get("CHLTYPE") == "MQTT"
+}
+
+// byCause joins the tallies of MQTT logins that differ only in their application, because a client may have a new id for each
 // connection. The latest tally comes first, in the argument and in the result.
-func byCause(all []discard.Tally) (joined []discard.Tally) {
+func byCause(m *qmgr.Manager, all []discard.Tally) (joined []discard.Tally) {
 	index, applications := map[discard.Tally]int{}, map[int][]string{}
 	for _, t := range all {
 		cause := discard.Tally{Decision: t.Decision, Detail: t.Detail}
-		if t.Call != discard.Copy && t.Reason != discard.PartnerRefused { // these name no application
+		if isMQTTLogin(m, t) {
 			cause.Application = ""
 		}
 		i, known := index[cause]

@@ -46,7 +46,7 @@ func TestTopReportsAPortInUse(t *testing.T) {
 	s.wantNoChannelFinding()
 }
 
-func TestTopHasOneFindingForEachCauseOfRefusals(t *testing.T) {
+func TestTopHasOneFindingForEachCauseOfRefusedLogins(t *testing.T) {
 	s := newServer(t, 5)
 	for _, attributes := range []string{"MCAUSER('stranger')", "MCAUSER(' ')", "JAASCFG('login')"} {
 		s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) %s", attributes)
@@ -58,13 +58,13 @@ func TestTopHasOneFindingForEachCauseOfRefusals(t *testing.T) {
 	s.MQSC(setup, portOf(s.addr))
 	s.MQSC("SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB)")
 	s.version = 4
-	for range 12 {
+	for range 2 { // other refusals are listed by application
 		c := s.connect(hello{})
 		c.write(c.publishPacket(message{topic: "t", qos: 1, id: 1}))
 		c.awaitEnd()
 	}
 	s.WaitTop("user stranger has neither PUB nor SUB", "the channel has JAASCFG", "object t Refused with 2035")
-	if top := s.fetch("/qmgrd/top"); strings.Count(top, "Refused with") != 4 || strings.Count(top, "count 12,") != 4 {
+	if top := s.fetch("/qmgrd/top"); strings.Count(top, "Refused with") != 5 || strings.Count(top, "count 12,") != 3 {
 		t.Error(top)
 	}
 }
