@@ -40,7 +40,7 @@ func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagn
 	return append(list, e.lateFindings(fanIns, stoppedReaders)...)
 }
 
-// lateFindings has one finding for each folder that a stopped flow explains, and then those for the other folders.
+// lateFindings has one finding for each folder that a stopped flow explains, and then those for all folders.
 func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func() map[string]string) []diagnosis.Finding {
 	now, routes := e.qm.Clock().Now(), sync.OnceValue(func() *routes { return e.newRoutes(stoppedReaders()) })
 	backlogs := map[*aggr.Store]map[string]*aggr.Backlog{}
@@ -61,25 +61,38 @@ func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func
 		}
 		folders := slices.AppendSeq(slices.Collect(maps.Keys(late)), maps.Keys(counters.Missing))
 		slices.Sort(folders)
+		stoppedFor := map[string]string{}
 		for _, folder := range slices.Compact(folders) {
 			if flow, queue := routes().stoppedFlowOf(leg{name, folder}); flow != "" {
 				effects = append(effects, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: name, Problem: "Missing replies",
 					Cause:    fmt.Sprintf("it lacks folder %s from queue %s (%d timed out, %d late)", folder, queue, counters.Missing[folder], late[folder]),
 					CausedBy: diagnosis.StoppedFlow(flow)})
-				delete(late, folder)
-				delete(counters.Missing, folder)
-				timedOut = len(counters.Missing) > 0
+				stoppedFor[folder] = flow
 			}
 		}
 		if len(late) > 0 {
 			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: "Awaiting replies",
-				Cause: fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))})
+				CausedBy: soleCause(late, stoppedFor),
+				Cause:    fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))})
 		}
 		if timedOut {
 			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: "Timed out",
+				CausedBy: soleCause(counters.Missing, stoppedFor),
 				Cause: fmt.Sprintf("count %d, last %v ago; missing replies by folder: %s", counters.Ended[aggr.TimedOut],
 					now.Sub(counters.LastTimeout).Truncate(time.Second), folderCounts(counters.Missing))})
 		}
 	}
 	return append(effects, others...)
+}
+
+// soleCause returns the stopped flow that explains all the folders, if there is one. stoppedFor has the flows by folder.
+func soleCause(folders map[string]int64, stoppedFor map[string]string) (cause diagnosis.Ref) {
+	for folder := range folders {
+		flow := stoppedFor[folder]
+		if flow == "" || cause.Name != "" && cause.Name != flow {
+			return diagnosis.Ref{}
+		}
+		cause = diagnosis.StoppedFlow(flow)
+	}
+	return cause
 }

@@ -65,11 +65,11 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.mqsc("DISPLAY AGGRSTATUS(*) LATEFOLDER", "LATEFOLDER(B:1,C:1)")
 		r.contains(r.findings(), "{flow TAXI Flow stopped use START FLOW('TAXI') [{aggregation T Missing replies it lacks folder B from queue R.B "+
 			"(0 timed out, 1 late)}{queue R.B No consumer depth 1 of 999999999}]}",
-			"by folder: C:1}", "queue R.C No consumer")
+			"by folder: B:1,C:1}", "queue R.C No consumer")
 		r.reply("C")
 		r.pass(50)
-		r.contains(r.findings(), "(1 timed out, 0 late)")
-		for _, symptom := range []string{"Timed out", "Awaiting", "queue R.B No consumer depth 1 of 999999999;"} {
+		r.contains(r.findings(), "(1 timed out, 0 late)}{aggregation T Timed out")
+		for _, symptom := range []string{"Awaiting", "queue R.B No consumer depth 1 of 999999999;"} {
 			r.equal(symptom, strings.Contains(r.findings(), symptom), false)
 		}
 		r.mqsc("START FLOW(TAXI)")
