@@ -63,7 +63,7 @@ func (f *messageFlags) contentFlags(c *cobra.Command) {
 }
 
 func (f *messageFlags) rawFlag(c *cobra.Command) {
-	c.Flags().BoolVar(&f.raw, "raw", false, "print as qmgrd 0.5.0 does: text is not converted, and a body may begin with an MQRFH2")
+	c.Flags().BoolVar(&f.raw, "raw", false, "print bodies without converting their text; a body may begin with an MQRFH2")
 }
 
 // converts reports whether bodies are printed for reading: without properties, and on a terminal in UTF-8.
