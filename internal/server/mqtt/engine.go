@@ -42,6 +42,8 @@ type Engine struct {
 	ending atomic.Bool    // changes under mu
 	tasks  sync.WaitGroup // see background
 
+	subscribing atomic.Pointer[pendingSubscribe]
+
 	mu       invariants.Mutex
 	sessions map[string]*session // by client id
 	inboxes  map[string]*session // by the name of their queue

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"bytes"
 	"context"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
@@ -21,6 +22,7 @@ type publisher struct {
 	aliases   map[uint16]string
 	plain     [3][]byte // the encoded properties of a message that has none of its own, by QoS
 	transient bool      // CONNECT asked for a session that ends with the connection
+	lastWait  time.Time // see awaitSubscribe
 
 	open            bool // there is a unit of work
 	messages, bytes int
@@ -104,6 +106,7 @@ func (c *conn) put(m *packet.Message, id uint16) error {
 		return c.refused(m, id, mqi.E("MQPUT1", "", mqi.MQRC_PROPERTIES_TOO_BIG))
 	}
 	message := messageOf(m, c.clientID, &b.plain[m.QoS])
+	c.awaitSubscribe(m.Topic)
 	b.open = b.open || m.QoS > 0 // later messages join the batch, to stay in order
 	err := failure(c.mq.Publish(c.ctx, b, &message, b.open))
 	if rc := reason(err); b.messages > 0 && (rc == mqi.MQRC_SYNCPOINT_LIMIT_REACHED || rc == mqi.MQRC_STORAGE_NOT_AVAILABLE) {

@@ -60,10 +60,14 @@ func (s *session) setFilter(filter string, h qmgr.Handle) {
 // changeFilters answers SUBSCRIBE or UNSUBSCRIBE.
 func (c *conn) changeFilters(raw packet.Raw) error {
 	request, err := packet.DecodeSubscribe(c.version, raw)
-	if err == nil {
-		err = c.catchUp()
-	}
 	if err != nil {
+		return err
+	}
+	if raw.Type() == packet.SUBSCRIBE {
+		done := c.e.announceSubscribe(request.Filters)
+		defer done()
+	}
+	if err := c.catchUp(); err != nil {
 		return err
 	}
 	if c.deliverer == nil {
