@@ -45,8 +45,10 @@ func TestCloseWaits(t *testing.T) {
 	}
 	for range 20 {
 		c := busy(mq.Options{})
-		if len(ofLinks()) == 0 {
-			t.Fatal("a connection without goroutines: the test does not see them")
+		for began := time.Now(); len(ofLinks()) == 0; runtime.Gosched() { // a stack names the function only once it has run
+			if time.Since(began) > time.Minute {
+				t.Fatal("a connection without goroutines: the test does not see them")
+			}
 		}
 		c.Close()
 		ended("Close")
