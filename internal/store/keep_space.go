@@ -149,7 +149,7 @@ func (v *volatile) messageSize(q QID, s Seq) int64 {
 	if m == nil {
 		return 0
 	}
-	if r, ok := m.inMemory(s); ok {
+	if r, ok := m.mem.get(s); ok {
 		return r.volatileSize().inMemory
 	}
 	at, _ := m.file.get(s)

@@ -85,7 +85,7 @@ func (v *volatile) toSave() (inMemory, spilled []keptMessage, file vfs.File) {
 	v.spill.draining = true
 	spilled = make([]keptMessage, 0, v.spill.live)
 	for q, m := range v.queues {
-		for s := range m.mem {
+		for s := range m.mem.all {
 			inMemory = append(inMemory, keptMessage{q: q, s: s})
 		}
 		for s, at := range m.file.all {

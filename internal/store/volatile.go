@@ -19,7 +19,6 @@ const (
 	memOverhead        = 128 // bytes that a message in memory costs beside its own, about
 	shrinkFrom         = 4096
 	spareQueues        = 1024 // enough for a wide publication
-	spareMessages      = 16   // that a spare queue has held at most
 )
 
 // vrec is a message in memory.
@@ -44,24 +43,14 @@ func (r *stagedPut) volatileSize() volatileSize {
 
 // vqueue holds the messages of a queue. A message is in mem or in file.
 type vqueue struct {
-	mem     map[Seq]vrec
-	file    extentTable
-	heads   map[Seq][]byte // of messages in the file whose new head could not be written there
-	most    int            // the size of mem at its largest: a map never shrinks by itself
-	highest Seq            // no message in mem is later
-	size    volatileSize
-	kept    bool // it is one of keptQueues
+	mem   seqTable[vrec]
+	file  seqTable[extent]
+	heads map[Seq][]byte // of messages in the file whose new head could not be written there
+	size  volatileSize
+	kept  bool // it is one of keptQueues
 }
 
-func (m *vqueue) len() int { return len(m.mem) + m.file.n }
-
-// inMemory saves most spilled messages of a deep queue a search of the map.
-func (m *vqueue) inMemory(s Seq) (r vrec, ok bool) {
-	if s <= m.highest {
-		r, ok = m.mem[s]
-	}
-	return r, ok
-}
+func (m *vqueue) len() int { return m.mem.n + m.file.n }
 
 type volatile struct {
 	mu     invariants.RankedRW[invariants.Leaf]
@@ -241,9 +230,6 @@ func (v *volatile) apply(t *Tx, staged []stagedPut) {
 			v.dropQueue(op.q)
 		case op.persistent:
 		case op.kind == opPut:
-			if v.queues[op.q] == nil {
-				v.queues[op.q] = v.newQueue(leadingPuts(t.ops[i:]))
-			}
 			v.insert(op.q, op.s, &staged[0])
 			staged = staged[1:]
 		case op.kind == opRemove:
@@ -258,7 +244,7 @@ func (v *volatile) apply(t *Tx, staged []stagedPut) {
 func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 	m := v.queues[q]
 	if m == nil {
-		m = v.newQueue(1)
+		m = v.newQueue()
 		v.queues[q] = m
 	}
 	v.release(m, s)
@@ -271,29 +257,14 @@ func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 		v.spill.ahead.forget(byteRange{r.at.off, r.at.size()})
 		m.file.set(s, r.at)
 	} else {
-		m.mem[s] = r.vrec
-		m.most, m.highest = max(m.most, len(m.mem)), max(m.highest, s)
+		m.mem.set(s, r.vrec)
 	}
 }
 
-// manyAtOnce messages for a queue that has none come from one unit: its map is made for them at once.
-const manyAtOnce = 256
-
-// leadingPuts counts the puts at the start of ops that are for one queue.
-func leadingPuts(ops []op) (n int) {
-	for n < min(len(ops), shrinkFrom) && ops[n].kind == opPut && ops[n].q == ops[0].q {
-		n++
-	}
-	return n
-}
-
-func (v *volatile) newQueue(more int) *vqueue {
+func (v *volatile) newQueue() *vqueue {
 	n := len(v.spare)
-	if more >= manyAtOnce {
-		return &vqueue{mem: make(map[Seq]vrec, more)}
-	}
 	if n == 0 {
-		return &vqueue{mem: map[Seq]vrec{}}
+		return &vqueue{}
 	}
 	m := v.spare[n-1]
 	v.spare = v.spare[:n-1]
@@ -302,11 +273,10 @@ func (v *volatile) newQueue(more int) *vqueue {
 
 // release takes a message out of m, and gives its room back.
 func (v *volatile) release(m *vqueue, s Seq) bool {
-	if r, ok := m.inMemory(s); ok {
+	if r, ok := m.mem.get(s); ok {
 		v.mem -= r.size()
 		v.count(m, r.volatileSize(), -1)
-		delete(m.mem, s)
-		m.mem = shrink(m.mem, &m.most)
+		m.mem.remove(s)
 		return true
 	}
 	at, ok := m.file.get(s)
@@ -341,8 +311,8 @@ func (v *volatile) remove(q QID, s Seq) {
 		return
 	}
 	delete(v.queues, q)
-	if m.most <= spareMessages && len(v.spare) < spareQueues {
-		*m = vqueue{mem: m.mem, most: m.most}
+	if m.mem.most <= shallowPages && len(v.spare) < spareQueues {
+		*m = vqueue{mem: m.mem}
 		v.spare = append(v.spare, m)
 	}
 }
@@ -352,7 +322,7 @@ func (v *volatile) dropQueue(q QID) {
 	if m == nil {
 		return
 	}
-	for _, r := range m.mem {
+	for _, r := range m.mem.all {
 		v.mem -= r.size()
 	}
 	for _, at := range m.file.all {
@@ -371,11 +341,11 @@ func (v *volatile) setHead(q QID, s Seq, head []byte) {
 	if m == nil {
 		return
 	}
-	if r, ok := m.inMemory(s); ok {
+	if r, ok := m.mem.get(s); ok {
 		v.mem += int64(len(head) - len(r.head))
 		v.count(m, volatileSize{inMemory: int64(len(head) - len(r.head))}, 1)
 		r.head = head
-		m.mem[s] = r
+		m.mem.set(s, r)
 		return
 	}
 	at, ok := m.file.get(s)
@@ -423,7 +393,7 @@ func (v *volatile) readWith(q QID, s Seq, buf []byte, inMemory func(Rec) Rec) (r
 	if m == nil {
 		return Rec{}, false, nil
 	}
-	if r, ok := m.inMemory(s); ok {
+	if r, ok := m.mem.get(s); ok {
 		return inMemory(Rec{Head: r.head, Body: r.body}), true, nil
 	}
 	at, ok := m.file.get(s)
@@ -447,10 +417,9 @@ func (v *volatile) seqs(q QID) []Seq {
 		return nil
 	}
 	out := make([]Seq, 0, m.len())
-	for s := range m.mem {
+	for s := range m.mem.all {
 		out = append(out, s)
 	}
-	slices.Sort(out) // these usually come first, and then the second sort has nothing to do
 	for s := range m.file.all {
 		out = append(out, s)
 	}
@@ -474,7 +443,7 @@ func (v *volatile) live(q QID, s Seq) (l Live, ok bool, err error) {
 	}
 	var head []byte
 	n := uint32(0)
-	if r, in := m.inMemory(s); in {
+	if r, in := m.mem.get(s); in {
 		head, n, ok = r.head, uint32(len(r.body)), true
 	} else if at, in := m.file.get(s); in {
 		if head, ok = m.heads[s]; !ok {
