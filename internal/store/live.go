@@ -77,23 +77,12 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 	}
 	src.selectQueue(q)
 	st := &storedLive{s: s.state, r: r, q: q, src: src, expander: &heads.expander}
-	cs := []*cursor{{fill: st.from}}
-	seqs := s.vol.seqs(q)
-	cs = append(cs, &cursor{fill: func(Seq) (out []Live, _ error) {
-		n := min(len(seqs), chunkKeys)
-		for _, seq := range seqs[:n] {
-			l, ok, err := s.vol.live(q, seq)
-			if err != nil {
-				return nil, err
-			}
-			if ok {
-				out = append(out, l)
-			}
-		}
-		seqs = seqs[n:]
-		return out, nil
-	}})
-	cs = append(cs, &cursor{fill: func(Seq) ([]Live, error) { return src.next() }})
+	logged := func(Seq) ([]Live, error) { return src.next() }
+	return mergeLive([]*cursor{{fill: st.from}, s.vol.cursor(q), {fill: logged}}, fn)
+}
+
+// mergeLive calls fn for the messages of all cursors, in order.
+func mergeLive(cs []*cursor, fn func(Live) error) error {
 	for {
 		var first *cursor
 		var at Live
@@ -164,5 +153,54 @@ func (l *storedLive) add(h *storedHead) error {
 		h.head = head
 	}
 	l.out = append(l.out, Live{Q: l.q, S: h.s, Head: h.head, BodyLen: h.bodyLen, Persistent: true})
+	return nil
+}
+
+// volatileLive reads the nonpersistent messages of a queue, without their bodies.
+type volatileLive struct {
+	v     *volatile
+	q     QID
+	seqs  []Seq // still to be read
+	out   []Live
+	heads []byte // of the spilled ones in out
+}
+
+func (v *volatile) cursor(q QID) *cursor {
+	l := &volatileLive{v: v, q: q, seqs: v.seqs(q)}
+	return &cursor{fill: l.next}
+}
+
+// next returns messages that are valid until it is called again.
+func (l *volatileLive) next(Seq) ([]Live, error) {
+	l.v.mu.RLock()
+	defer l.v.mu.RUnlock()
+	l.out, l.heads = l.out[:0], l.heads[:0]
+	m := l.v.queues[l.q]
+	for ; m != nil && len(l.seqs) > 0 && len(l.out) < chunkKeys && len(l.heads) < chunkBytes; l.seqs = l.seqs[1:] {
+		if err := l.add(m, l.seqs[0]); err != nil {
+			return nil, err
+		}
+	}
+	return l.out, nil
+}
+
+func (l *volatileLive) add(m *vqueue, s Seq) error {
+	if r, ok := m.mem.get(s); ok {
+		l.out = append(l.out, Live{Q: l.q, S: s, Head: r.head, BodyLen: uint32(len(r.body))})
+		return nil
+	}
+	at, ok := m.file.get(s)
+	if !ok {
+		return nil
+	}
+	head, replaced := m.heads[s]
+	if !replaced {
+		l.heads = append(l.heads, make([]byte, at.head)...)
+		head = slices.Clip(l.heads[len(l.heads)-int(at.head):])
+		if err := l.v.spill.readInto(head, at); err != nil {
+			return err
+		}
+	}
+	l.out = append(l.out, Live{Q: l.q, S: s, Head: head, BodyLen: at.body})
 	return nil
 }

@@ -105,19 +105,13 @@ func (m *memStore) Read(q QID, s Seq) (Rec, error) {
 }
 
 func (m *memStore) Live(fn func(Live) error) error {
+	persistent := func(l Live) error {
+		l.Persistent = true
+		return fn(l)
+	}
 	for _, q := range m.pers.qids() {
-		for _, s := range m.pers.seqs(q) {
-			l, ok, err := m.pers.live(q, s)
-			if err != nil {
-				return err
-			}
-			if !ok {
-				continue
-			}
-			l.Persistent = true
-			if err := fn(l); err != nil {
-				return err
-			}
+		if err := mergeLive([]*cursor{m.pers.cursor(q)}, persistent); err != nil {
+			return err
 		}
 	}
 	return nil

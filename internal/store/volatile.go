@@ -433,27 +433,6 @@ func (v *volatile) qids() []QID {
 	return sortedKeys(v.queues)
 }
 
-// live tells of a message; its body is not read.
-func (v *volatile) live(q QID, s Seq) (l Live, ok bool, err error) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	m := v.queues[q]
-	if m == nil {
-		return Live{}, false, nil
-	}
-	var head []byte
-	n := uint32(0)
-	if r, in := m.mem.get(s); in {
-		head, n, ok = r.head, uint32(len(r.body)), true
-	} else if at, in := m.file.get(s); in {
-		if head, ok = m.heads[s]; !ok {
-			head, err = v.spill.readHead(at)
-		}
-		n, ok = at.body, true
-	}
-	return Live{Q: q, S: s, Head: head, BodyLen: n}, ok, err
-}
-
 func (v *volatile) stats() (msgs, bytes uint64) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
