@@ -225,12 +225,6 @@ func (s *spill) checkBody(b []byte, e extent) error {
 	return nil
 }
 
-// readHead leaves the body where it is.
-func (s *spill) readHead(e extent) ([]byte, error) {
-	b := make([]byte, e.head)
-	return b, s.readInto(b, e)
-}
-
 // readInto reads the extent's begin, at least its head, and checks that.
 func (s *spill) readInto(b []byte, e extent) error {
 	if err := s.readAt(b, e.off); err != nil {
@@ -250,11 +244,11 @@ func (s *spill) setHead(e extent, head []byte) (extent, error) {
 
 // free gives the room of a message back, and with the last one that of the whole file.
 func (s *spill) free(e extent) {
-	switch {
+	switch buffered := s.buffer.rangeOf(e.off); {
 	case e.off < s.adopted:
 		s.consumed = append(s.consumed, byteRange{e.off - keptHeaderLen, e.size() + keptHeaderLen})
-	case s.buffer.holds(e.off):
-		s.buffer.freed = append(s.buffer.freed, e)
+	case buffered != nil:
+		buffered.freed = append(buffered.freed, e)
 	default:
 		s.addGap(e)
 	}
@@ -274,11 +268,12 @@ func (s *spill) release() {
 	if s.live > 0 || s.stopped() {
 		return
 	}
-	small := s.end <= spillSmall
+	small, write := s.end <= spillSmall, s.buffer.write
 	s.gaps, s.holes, s.consumed = freeExtents{}, freeExtents{}, nil
 	s.end, s.freed, s.adopted = 0, 0, 0
 	s.buffer, s.ahead = spillBuffer{size: s.buffer.size, from: s.buffer.from}, aheadReader{}
 	if small {
+		_ = write.wait() // it must not overwrite the next messages
 		// Failing to give the room back is no loss: the next message starts at 0 again.
 		_ = s.f.Truncate(0)
 		return
@@ -286,6 +281,7 @@ func (s *spill) release() {
 	f, name := s.f, s.name
 	s.f = nil
 	s.gone.Go(func() {
+		_ = write.wait() // its messages are gone
 		// What cannot be removed now is removed by the next start.
 		_ = f.Close()
 		_ = s.fs.Remove(name)

@@ -4,33 +4,74 @@ import (
 	"errors"
 	"hash/crc32"
 	"slices"
+	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 // While a large spill file grows, short messages are collected and written together. Their disk space is allocated before the first
 // is accepted, so they count as spilled. They are read from the buffer until its write has succeeded, so a failed write loses nothing.
+// One range is written in the background while the next one fills.
 
 const (
 	spillBufferSize = 128 << 10
 	minBuffered     = 8 // a buffer holds at least this many messages
 )
 
-// spillBuffer is a range of the spill file that has not been written yet. It is guarded by volatile's lock.
+// spillBuffer holds the ranges of the spill file that may not have been written yet. It is guarded by volatile's lock.
 type spillBuffer struct {
 	size int64 // of each range
 	from int64 // the size of the file beyond which ranges are buffered
 
+	filling bufferedRange
+	full    bufferedRange    // the one before, whose data no longer changes
+	write   *backgroundWrite // of full; nil if that is empty
+	busy    bool             // the ranges are being replaced, without the lock
+}
+
+type bufferedRange struct {
 	at    byteRange // empty if there is none
 	data  []byte    // the start of that range
 	freed []extent  // in that range. They are not reused before it is written
-	busy  bool      // it is being written or replaced, without the lock
+}
+
+// backgroundWrite takes no lock, so it can be awaited under any.
+type backgroundWrite struct {
+	done sync.WaitGroup
+	err  error
+}
+
+func startWrite(file vfs.File, data []byte, off int64) *backgroundWrite {
+	w := &backgroundWrite{}
+	w.done.Go(func() { _, w.err = file.WriteAt(data, off) })
+	return w
+}
+
+// wait may be called again, and on nil.
+func (w *backgroundWrite) wait() error {
+	if w == nil {
+		return nil
+	}
+	w.done.Wait()
+	return w.err
 }
 
 var errBufferBusy = errors.New("the spill buffer is being written")
 
-func (b *spillBuffer) holds(off int64) bool { return b.at.off <= off && off < b.at.end() }
-func (b *spillBuffer) fits(room int64) bool { return int64(len(b.data))+room <= b.at.size }
+// rangeOf returns nil if an offset is not buffered.
+func (b *spillBuffer) rangeOf(off int64) *bufferedRange {
+	for _, r := range [...]*bufferedRange{&b.filling, &b.full} {
+		if r.at.off <= off && off < r.at.end() {
+			return r
+		}
+	}
+	return nil
+}
+
+func (b *spillBuffer) fits(room int64) bool {
+	return int64(len(b.filling.data))+room <= b.filling.at.size
+}
 
 // prepareBuffer reports whether the buffer can take a message of some size. v.mu is held, but may be released meanwhile.
 func (v *volatile) prepareBuffer(size int) bool {
@@ -45,7 +86,8 @@ func (v *volatile) prepareBuffer(size int) bool {
 	return b.fits(room) && !s.stopped()
 }
 
-// replaceBuffer writes the buffer, and gives it the next range. After a failure, messages are written singly and report the cause.
+// replaceBuffer starts to write the filled range, and allocates the next. After a failure, messages are written singly and report
+// the cause.
 func (v *volatile) replaceBuffer() {
 	s, b, file := v.spill, &v.spill.buffer, v.spill.f
 	s.live++ // the file stays
@@ -54,18 +96,14 @@ func (v *volatile) replaceBuffer() {
 		b.busy = false
 		s.release()
 	}()
-	if data, off := b.data, b.at.off; len(data) > 0 {
-		if v.unlocked(func() error { _, err := file.WriteAt(data, off); return err }) != nil {
-			return
-		}
-	}
-	s.bufferWritten()
-	if s.stopped() {
+	err := v.completeWrite()
+	if err != nil || s.stopped() {
 		return
 	}
+	s.writeFilled()
 	next := byteRange{s.end, b.size}
 	s.end = next.end()
-	err := v.unlocked(func() error {
+	err = v.unlocked(func() error {
 		cost := space.Cost{Files: next.size}
 		if _, err := v.disk.admit(nil, cost); err != nil {
 			return err
@@ -77,7 +115,7 @@ func (v *volatile) replaceBuffer() {
 		s.returnUnused(next)
 		return
 	}
-	b.at, b.data = next, slices.Grow(b.data, int(next.size))
+	b.filling.at, b.filling.data = next, slices.Grow(b.filling.data, int(next.size))
 }
 
 func (v *volatile) unlocked(do func() error) error {
@@ -86,16 +124,39 @@ func (v *volatile) unlocked(do func() error) error {
 	return do()
 }
 
-// bufferWritten makes the buffer's range an ordinary part of the file.
-func (s *spill) bufferWritten() {
-	b := &s.buffer
-	used := int64(len(b.data))
-	s.ahead.forget(b.at)
-	s.returnUnused(byteRange{b.at.off + used, b.at.size - used})
-	for _, e := range b.freed {
+// completeWrite waits for the write of the full range, and repeats one that has failed. Then it makes the range an ordinary part of
+// the file. It releases v.mu while it waits.
+func (v *volatile) completeWrite() error {
+	s, b := v.spill, &v.spill.buffer
+	if b.write == nil {
+		return nil
+	}
+	err := v.unlocked(b.write.wait)
+	if err != nil && !s.stopped() {
+		b.write = startWrite(s.f, b.full.data, b.full.at.off)
+		err = v.unlocked(b.write.wait)
+	}
+	if err != nil {
+		return err
+	}
+	s.ahead.forget(b.full.at)
+	for _, e := range b.full.freed {
 		s.addGap(e)
 	}
-	b.at, b.data, b.freed = byteRange{}, b.data[:0], nil
+	b.full, b.write = bufferedRange{data: b.full.data[:0]}, nil
+	return nil
+}
+
+// writeFilled makes the filling range the full one, which must be empty.
+func (s *spill) writeFilled() {
+	b := &s.buffer
+	used := int64(len(b.filling.data))
+	s.returnUnused(byteRange{b.filling.at.off + used, b.filling.at.size - used})
+	b.filling.at.size = used
+	if used > 0 {
+		b.filling, b.full = b.full, b.filling
+		b.write = startWrite(s.f, b.full.data, b.full.at.off)
+	}
 }
 
 // returnUnused takes back a range without extents, if it is still the end of the file.
@@ -107,7 +168,7 @@ func (s *spill) returnUnused(r byteRange) {
 
 // addToBuffer is reserve and fill, after prepareBuffer has returned true.
 func (s *spill) addToBuffer(head, body []byte) extent {
-	b := &s.buffer
+	b := &s.buffer.filling
 	e := extent{b.at.off + int64(len(b.data)), uint32(len(head)), uint32(len(body)),
 		crc32.Checksum(head, castagnoli), crc32.Checksum(body, castagnoli)}
 	_, room := spillClass(int(e.size()))
@@ -119,12 +180,12 @@ func (s *spill) addToBuffer(head, body []byte) extent {
 
 // writeAt changes a part of a message.
 func (s *spill) writeAt(p []byte, off int64) error {
-	switch b := &s.buffer; {
-	case !b.holds(off):
+	switch b := s.buffer.rangeOf(off); b {
+	case nil:
 		s.ahead.forget(byteRange{off, int64(len(p))})
 		_, err := s.f.WriteAt(p, off)
 		return err
-	case b.busy:
+	case &s.buffer.full:
 		return errBufferBusy
 	default:
 		copy(b.data[off-b.at.off:], p)
@@ -134,7 +195,7 @@ func (s *spill) writeAt(p []byte, off int64) error {
 
 // readAt reads a part of a queued message. volatile's lock is held, at least for reading.
 func (s *spill) readAt(p []byte, off int64) error {
-	if b := &s.buffer; b.holds(off) {
+	if b := s.buffer.rangeOf(off); b != nil {
 		copy(p, b.data[off-b.at.off:])
 		return nil
 	}

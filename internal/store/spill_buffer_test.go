@@ -222,7 +222,7 @@ func TestBufferThatCannotBeWrittenIsSavedAtTheStop(t *testing.T) {
 	for range 1000 {
 		_ = m.put(100)
 	}
-	if want := 1 + int(r.s.spill.buffer.size/spillMin); len(m.seqs) != want {
+	if want := 1 + 2*int(r.s.spill.buffer.size/spillMin); len(m.seqs) != want {
 		t.Errorf("%d messages were accepted, want %d", len(m.seqs), want)
 	}
 	m.checkAll()
@@ -236,18 +236,24 @@ func TestMessagesChangeWhileTheirBufferIsWritten(t *testing.T) {
 	for range 10 {
 		r.ok(m.put(100))
 	}
-	written := false
+	proceed := make(chan struct{})
+	release := sync.OnceFunc(func() { close(proceed) })
+	defer release()
 	r.disk.beforeWrite = func(size int) error {
-		if size > spillMin && !written {
-			written = true
-			m.backOut(3, 200)
-			m.get(5)
-			r.ok(m.put(100)) // it must not take the place of that message
-			m.checkAll()     // reads ahead what is not written yet
+		if size > spillMin {
+			<-proceed
 		}
 		return nil
 	}
-	for !written {
+	for r.s.spill.buffer.write == nil {
+		r.ok(other.put(100))
+	}
+	m.backOut(3, 200)
+	m.get(5)
+	r.ok(m.put(100)) // it must not take the place of that message
+	m.checkAll()     // reads ahead what is not written yet
+	release()
+	for first := r.s.spill.buffer.write; r.s.spill.buffer.write == first; {
 		r.ok(other.put(100))
 	}
 	other.checkAll()
