@@ -124,11 +124,31 @@ func (s *state) bodiesIn(id fileID) (bodies []pinnedBody, err error) {
 // putPinned stores a message with a sealed header, in place of any that has its number.
 func (t *stateTx) putPinned(b pinnedBody, head sealedHead) error {
 	refs, key := queueBucket(bucketRef, b.q), seqKey(b.s)
-	if err := t.removeKey(b.q, key); err != nil {
-		return err
+	isLast := t.endsBefore(b.q, b.s)
+	if !isLast {
+		if err := t.removeKey(b.q, key); err != nil {
+			return err
+		}
 	}
 	t.pinChanges = appendPinChanges(t.pinChanges, b, true)
-	return errors.Join(t.putHead(queueBucket(bucketHead, b.q), key, head), t.putRecord(refs, key, sealBodyRef(refs, key, b.body)))
+	err := errors.Join(t.putHead(queueBucket(bucketHead, b.q), key, head), t.putRecord(refs, key, sealBodyRef(refs, key, b.body)))
+	t.appended, t.hasAppended = messageKey{b.q, b.s}, isLast
+	return err
+}
+
+// endsBefore reports whether a queue has no record of the message s or of a later one. A growing backlog is searched only once.
+func (t *stateTx) endsBefore(q QID, s Seq) bool {
+	if t.hasAppended && t.appended.q == q {
+		return t.appended.s < s
+	}
+	for _, kind := range []byte{bucketHead, bucketBody, bucketRef} {
+		if b, _ := t.bucket(queueBucket(kind, q), false); b != nil {
+			if later, _ := b.Cursor().Seek(seqKey(s)); later != nil {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // removeBodyRef deletes a message's reference, if it has one.

@@ -105,6 +105,7 @@ func (t *stateTx) putRecord(bucket, key, rec []byte) error {
 	if err != nil {
 		return err
 	}
+	t.hasAppended = false
 	return b.Put(key, rec)
 }
 

@@ -322,6 +322,9 @@ type stateTx struct {
 
 	pinChanges []pinChange
 	bases      map[[baseKeyLen]byte]*baseUse
+
+	appended    messageKey // the last message of its queue; see endsBefore
+	hasAppended bool       // no record has been put since
 }
 
 // bucket returns the bucket by name; with make false it may return nil.
