@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"slices"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
@@ -340,6 +341,7 @@ func spanOf(b []byte) span { return span{&b[0], len(b)} }
 func (w *logWriter) unit(t *Tx) ([]logOp, error) {
 	e := &w.encoder
 	*e = unitEncoder{w: w, out: make([]logOp, 0, len(t.ops)), payload: e.payload, same: e.same, patcher: patcher{buf: e.patcher.buf}}
+	e.takeLargePayload(t.bytes)
 	e.reset()
 	defer e.release()
 	for i := range t.ops {
@@ -383,7 +385,7 @@ func (e *unitEncoder) reset() {
 }
 
 const (
-	payloadKept = 1 << 20 // the largest payload whose memory is used again
+	payloadKept = 1 << 20 // the largest payload that the encoder keeps; see largePayloads
 	sameKept    = 1024    // the most operations after which the map same is used again: each later unit pays for clearing all of it
 )
 
@@ -396,7 +398,23 @@ func (e *unitEncoder) release() {
 	}
 	e.out, e.large, e.lastBody = nil, nil, nil
 	if cap(e.payload) > payloadKept {
+		large := e.payload
+		largePayloads.Put(&large)
 		e.payload = nil
+	}
+}
+
+// largePayloads saves a series of large units, such as a channel's batches, from growing a payload each. An idle store keeps none.
+var largePayloads sync.Pool
+
+// takeLargePayload gives the encoder a pooled payload, if there is one and a unit of this size may need it.
+func (e *unitEncoder) takeLargePayload(size int) {
+	if size < payloadKept/2 {
+		return
+	}
+	large, _ := largePayloads.Get().(*[]byte)
+	if large != nil {
+		e.payload = *large
 	}
 }
 
