@@ -3,6 +3,7 @@ package qmgr
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -53,7 +54,8 @@ func (p *publication) folder(cfg *subCfg) []byte {
 	if cfg.userData == "" && p.beside != nil {
 		return p.beside
 	}
-	out := make([]byte, 0, len(p.head.Props)+len(p.topic)+len(cfg.userData)+folderRoom)
+	out := slices.Grow(p.spare[:0], len(p.head.Props)+len(p.topic)+len(cfg.userData)+folderRoom)
+	p.spare = nil
 	out = append(out, p.head.Props...)
 	size := len(out) // where the folder's length stands
 	out = append(out, "\x00\x00\x00\x00<mqps><Top>"...)

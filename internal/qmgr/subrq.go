@@ -108,7 +108,8 @@ func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, u
 		if !msg.Found || retain.Number(at.Ref) > upTo {
 			continue
 		}
-		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true}
+		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true,
+			spare: pub.beside}
 		if !pub.selected(cfg.sel) || cfg.hidesTopic(at.Topic) {
 			continue
 		}
