@@ -52,7 +52,7 @@ type publication struct {
 
 	choose *selector.Message // made when the first selector asks for it
 	beside []byte            // properties of copies without user data
-	spare  []byte            // memory for those, from a publication whose copies have been encoded
+	spare  []byte            // buffer for beside, from a publication whose copies have been encoded
 }
 
 func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *publication {

@@ -136,7 +136,7 @@ func (t *stateTx) putPinned(b pinnedBody, head sealedHead) error {
 	return err
 }
 
-// endsBefore reports whether a queue has no record of the message s or of a later one. A growing backlog is searched only once.
+// endsBefore reports whether a queue has no record of the message s or of a later one. Consecutive puts to a queue search once.
 func (t *stateTx) endsBefore(q QID, s Seq) bool {
 	if t.hasAppended && t.appended.q == q {
 		return t.appended.s < s

@@ -83,7 +83,7 @@ func (v *volatile) toSave() (inMemory, spilled []keptMessage, file vfs.File) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.spill.draining = true
-	_ = v.spill.buffer.write.wait() // it must not extend the file again. Its messages are read from memory
+	_ = v.spill.buffer.write.wait() // a late write must not extend the file. Buffered messages are read from memory
 	spilled = make([]keptMessage, 0, v.spill.live)
 	for q, m := range v.queues {
 		for s := range m.mem.all {

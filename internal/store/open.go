@@ -244,7 +244,7 @@ func (s *logStore) release(orderly bool) error {
 	if s.spill != nil {
 		s.vol.mu.Lock()
 		s.spill.closed = true
-		_ = s.spill.buffer.write.wait() // its file is about to be deleted
+		_ = s.spill.buffer.write.wait() // the file is closed after its last write
 		s.vol.mu.Unlock()
 		errs = append(errs, s.spill.close())
 		_ = s.opt.FS.Remove(newKeptPath(s.opt.Dir)) // it may have been renamed; a start removes it too

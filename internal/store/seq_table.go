@@ -12,13 +12,13 @@ type seqTable[V any] struct {
 	pages map[Seq]*seqPage[V] // by Seq / pageValues
 	most  int                 // the largest size of pages; see shrink
 	n     int
-	spare *seqPage[V] // an emptied small page, so that a shallow queue allocates nothing
+	spare *seqPage[V] // an emptied small page, so that a shallow queue rarely allocates
 }
 
 const (
 	pageValues   = 64
 	spareValues  = 16 // the largest capacity of a spare page
-	shallowPages = 2  // a table that has never had more keeps its small pages as they are
+	shallowPages = 2  // up to this many pages, small ones are not shrunk
 )
 
 type seqPage[V any] struct {
@@ -39,14 +39,14 @@ func (p *seqPage[V]) resize(capacity int) {
 	p.values, p.first = append(make([]V, 0, capacity), p.values[p.first:]...), 0
 }
 
-// makeRoom ensures that values has capacity for one more.
-func (p *seqPage[V]) makeRoom() {
+// grow ensures that values has capacity for one more.
+func (p *seqPage[V]) grow() {
 	switch {
 	case len(p.values) < cap(p.values):
 	case p.first > 0:
 		p.values, p.first = slices.Delete(p.values, 0, p.first), 0
 	default:
-		p.resize(min(max(4*p.len(), 1), pageValues))
+		p.resize(min(max(2*p.len(), 1), pageValues))
 	}
 }
 
@@ -68,7 +68,7 @@ func (t *seqTable[V]) set(s Seq, v V) {
 		p.values[i] = v
 		return
 	}
-	p.makeRoom()
+	p.grow()
 	i, bit := p.find(s)
 	p.present, p.values = p.present|bit, slices.Insert(p.values, i, v)
 	t.n++
@@ -81,6 +81,9 @@ func (t *seqTable[V]) addPage(key Seq) *seqPage[V] {
 	p := t.spare
 	if p == nil {
 		p = &seqPage[V]{}
+	}
+	if before := t.pages[key-1]; before != nil && before.len() == pageValues { // this one is likely to fill too
+		p.resize(pageValues)
 	}
 	t.pages[key], t.spare = p, nil
 	t.most = max(t.most, len(t.pages))

@@ -36,22 +36,16 @@ func TestSeqTableIsAnOrderedMap(t *testing.T) {
 	}
 }
 
-func TestSeqTableOfAShallowQueueAllocatesLittle(t *testing.T) {
-	for _, depth := range []Seq{1, 10} {
-		var table seqTable[vrec]
-		next := Seq(0)
-		allocations := testing.AllocsPerRun(1000, func() {
-			for s := range depth {
-				table.set(next+s, vrec{})
-			}
-			for s := range depth {
-				table.remove(next + s)
-			}
-			next += depth
-		})
-		if allocations > 0 {
-			t.Errorf("%v allocations for %d messages", allocations, depth)
+func TestSeqTableOfAQueueThatKeepsUpAllocatesNothing(t *testing.T) {
+	var table seqTable[vrec]
+	allocations := testing.AllocsPerRun(10, func() {
+		for s := range Seq(1000) {
+			table.set(s, vrec{})
+			table.remove(s)
 		}
+	})
+	if allocations > 0 {
+		t.Errorf("%v allocations for 1,000 messages", allocations)
 	}
 }
 

@@ -273,7 +273,7 @@ func (s *spill) release() {
 	s.end, s.freed, s.adopted = 0, 0, 0
 	s.buffer, s.ahead = spillBuffer{size: s.buffer.size, from: s.buffer.from}, aheadReader{}
 	if small {
-		_ = write.wait() // it must not overwrite the next messages
+		_ = write.wait() // a late write must not overwrite the next messages
 		// Failing to give the room back is no loss: the next message starts at 0 again.
 		_ = s.f.Truncate(0)
 		return
@@ -281,7 +281,7 @@ func (s *spill) release() {
 	f, name := s.f, s.name
 	s.f = nil
 	s.gone.Go(func() {
-		_ = write.wait() // its messages are gone
+		_ = write.wait() // the file is closed after its last write
 		// What cannot be removed now is removed by the next start.
 		_ = f.Close()
 		_ = s.fs.Remove(name)

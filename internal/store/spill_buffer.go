@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
@@ -38,13 +39,17 @@ type bufferedRange struct {
 
 // backgroundWrite takes no lock, so it can be awaited under any.
 type backgroundWrite struct {
-	done sync.WaitGroup
-	err  error
+	done      sync.WaitGroup
+	err       error
+	succeeded atomic.Bool
 }
 
 func startWrite(file vfs.File, data []byte, off int64) *backgroundWrite {
 	w := &backgroundWrite{}
-	w.done.Go(func() { _, w.err = file.WriteAt(data, off) })
+	w.done.Go(func() {
+		_, w.err = file.WriteAt(data, off)
+		w.succeeded.Store(w.err == nil)
+	})
 	return w
 }
 
@@ -124,8 +129,7 @@ func (v *volatile) unlocked(do func() error) error {
 	return do()
 }
 
-// completeWrite waits for the write of the full range, and repeats one that has failed. Then it makes the range an ordinary part of
-// the file. It releases v.mu while it waits.
+// completeWrite waits for the write of the full range, and repeats one that has failed. It releases v.mu while it waits.
 func (v *volatile) completeWrite() error {
 	s, b := v.spill, &v.spill.buffer
 	if b.write == nil {
@@ -136,15 +140,27 @@ func (v *volatile) completeWrite() error {
 		b.write = startWrite(s.f, b.full.data, b.full.at.off)
 		err = v.unlocked(b.write.wait)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		s.retireFull()
 	}
+	return err
+}
+
+// retireIfWritten is completeWrite for a caller that must not wait.
+func (s *spill) retireIfWritten() {
+	if b := &s.buffer; !b.busy && b.write != nil && b.write.succeeded.Load() {
+		s.retireFull()
+	}
+}
+
+// retireFull makes the full range, which has been written, an ordinary part of the file.
+func (s *spill) retireFull() {
+	b := &s.buffer
 	s.ahead.forget(b.full.at)
 	for _, e := range b.full.freed {
 		s.addGap(e)
 	}
 	b.full, b.write = bufferedRange{data: b.full.data[:0]}, nil
-	return nil
 }
 
 // writeFilled makes the filling range the full one, which must be empty.
@@ -180,6 +196,7 @@ func (s *spill) addToBuffer(head, body []byte) extent {
 
 // writeAt changes a part of a message.
 func (s *spill) writeAt(p []byte, off int64) error {
+	s.retireIfWritten()
 	switch b := s.buffer.rangeOf(off); b {
 	case nil:
 		s.ahead.forget(byteRange{off, int64(len(p))})

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
@@ -311,4 +312,49 @@ func TestAStandingBacklogIsNotReadAgainAndAgain(t *testing.T) {
 	if read, got := r.disk.read.Load(), int64(2*depth*(size+200)); read > 3*got {
 		t.Errorf("%d bytes were read for messages of %d", read, got)
 	}
+}
+
+// blockWrite puts messages until the write of a buffer has begun. That write goes on after a while.
+func (m *spillQueue) blockWrite() (write *backgroundWrite) {
+	var first atomic.Bool
+	m.disk.beforeWrite = func(size int) error {
+		if size > spillMin && !first.Swap(true) {
+			time.Sleep(200 * time.Millisecond)
+		}
+		return nil
+	}
+	for m.s.spill.buffer.write == nil {
+		m.ok(m.put(100))
+	}
+	return m.s.spill.buffer.write
+}
+
+func TestLateWriteDoesNotReachAnEmptiedSpillFile(t *testing.T) {
+	m := newSpillRig(t, Options{SpillAll: true}).queue(1, 1)
+	write := m.blockWrite()
+	for len(m.seqs) > 0 {
+		m.get(0)
+	}
+	m.ok(m.put(20_000))
+	m.ok(write.wait())
+	m.checkAll()
+}
+
+func TestStopSavesABufferThatIsBeingWritten(t *testing.T) {
+	m := newSpillRig(t, Options{SpillAll: true}).queue(1, 1)
+	write := m.blockWrite()
+	m.backOut(3, 200)
+	m.restart()
+	m.ok(write.wait()) // the file was still open
+	m.checkAll()
+}
+
+func TestBackoutInAWrittenBufferTakesNoMemory(t *testing.T) {
+	m := newSpillRig(t, Options{SpillAll: true}).queue(1, 1)
+	m.ok(m.blockWrite().wait())
+	m.backOut(3, 200)
+	if m.s.vol.mem != 0 {
+		t.Errorf("%d bytes are in memory", m.s.vol.mem)
+	}
+	m.checkAll()
 }

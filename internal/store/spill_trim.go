@@ -19,6 +19,7 @@ func (v *volatile) trimSpill() bool {
 		v.mu.Unlock()
 		return false
 	}
+	s.retireIfWritten()
 	file, gaps, free := s.f, s.gaps, s.consumed
 	s.gaps, s.consumed, s.freed = freeExtents{}, nil, 0
 	s.live++ // the file stays

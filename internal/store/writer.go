@@ -316,6 +316,7 @@ type unitEncoder struct {
 	parts   uint32
 	out     []logOp
 	payload []byte
+	small   []byte // the encoder's own buffer, while payload is a pooled one
 	count   uint32
 	firstOp int          // in out, of the payload
 	large   map[span]ref // values in parts and big files, once for each slice
@@ -341,7 +342,6 @@ func spanOf(b []byte) span { return span{&b[0], len(b)} }
 func (w *logWriter) unit(t *Tx) ([]logOp, error) {
 	e := &w.encoder
 	*e = unitEncoder{w: w, out: make([]logOp, 0, len(t.ops)), payload: e.payload, same: e.same, patcher: patcher{buf: e.patcher.buf}}
-	e.takeLargePayload(t.bytes)
 	e.reset()
 	defer e.release()
 	for i := range t.ops {
@@ -400,21 +400,22 @@ func (e *unitEncoder) release() {
 	if cap(e.payload) > payloadKept {
 		large := e.payload
 		largePayloads.Put(&large)
-		e.payload = nil
+		e.payload, e.small = e.small, nil
 	}
 }
 
-// largePayloads saves a series of large units, such as a channel's batches, from growing a payload each. An idle store keeps none.
+// largePayloads saves a series of large units of work, such as a channel's batches, from growing a payload each. The garbage collector
+// frees unused ones.
 var largePayloads sync.Pool
 
-// takeLargePayload gives the encoder a pooled payload, if there is one and a unit of this size may need it.
+// takeLargePayload moves the payload to a pooled buffer, if there is one, instead of letting it grow to a large size.
 func (e *unitEncoder) takeLargePayload(size int) {
-	if size < payloadKept/2 {
+	if size <= cap(e.payload) || size < payloadKept/2 || cap(e.payload) > payloadKept {
 		return
 	}
 	large, _ := largePayloads.Get().(*[]byte)
 	if large != nil {
-		e.payload = *large
+		e.small, e.payload = e.payload, append((*large)[:0], e.payload...)
 	}
 }
 
@@ -475,6 +476,7 @@ func (e *unitEncoder) op(o *op) error {
 			return err
 		}
 	}
+	e.takeLargePayload(len(e.payload) + need)
 	e.payload = append(e.payload, byte(o.kind), byte(o.table), 0, 0)
 	e.payload = le.AppendUint32(e.payload, uint32(o.q))
 	e.payload = le.AppendUint64(e.payload, uint64(o.s))
