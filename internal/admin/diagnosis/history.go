@@ -68,8 +68,11 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 }
 
 func isMQTTLogin(m *qmgr.Manager, t discard.Tally) bool {
+	if t.Call != "MQCONN" {
+		return false
+	}
 	channel := m.Lookup(qmgr.ClassChannel, t.Object)
-	if t.Call != "MQCONN" || channel == nil {
+	if channel == nil {
 		return false
 	}
 	d := channel.Def()
