@@ -10,6 +10,8 @@ const (
 	punctual = 30 * time.Second
 	// retryTime is how long the channels to a queue manager may take to run again after its short stop.
 	retryTime = 70 * time.Second
+	// maxMove is how long a move waits for its new route to be confirmed.
+	maxMove = 30 * time.Second
 )
 
 // checkPunctual judges the time that a message took to each receiver.
@@ -38,7 +40,11 @@ func (w *world) routeFreeAt(m *message, to *node) (free time.Time, known bool) {
 	for _, d := range w.between(m.period, m.period, nil) {
 		onRoute := d.node == m.sender || d.node == to || !d.offRoutes
 		switch {
-		case d.began.After(free.Add(punctual)), d.is(stops...) && !onRoute, d.is(operationNames(flowOperations)...):
+		case d.began.After(free.Add(punctual)), d.is(operationNames(flowOperations)...):
+		case d.is(stops...) && !onRoute:
+			if d.node.servesAsFormerParent(m, to) {
+				free = later(free, d.silentUntil())
+			}
 		case d.is(replacements...):
 			free = later(free, d.releases(m, to))
 		default:
@@ -46,6 +52,18 @@ func (w *world) routeFreeAt(m *message, to *node) (free time.Time, known bool) {
 		}
 	}
 	return free, true
+}
+
+// servesAsFormerParent reports whether a publication may pass n because a restored child's backup names n as the parent. If the hold
+// times out before the present parent is heard, the child repeats its move, and n owns all epochs until that move switches.
+func (n *node) servesAsFormerParent(m *message, to *node) bool {
+	v := violation{w: n.w, node: to, message: m}
+	return m.isPublication() && v.inTransit(restore).where(func(d *disturbance) bool {
+		return slices.ContainsFunc(d.forgotten(), func(l link) bool {
+			movedAway := l.child == d.node && d.saved.parents[l.child] == n && l.neighbor != n
+			return movedAway && l.timedOut() && l.crossedBy(v) && m.sent.Before(d.heardBy(l.neighbor).Add(maxMove))
+		})
+	}).exist()
 }
 
 // releases returns when a replaced queue manager passes a message on at the latest.
