@@ -12,7 +12,11 @@ import (
 // A topic host chooses the epoch for a member that has heard of none, and goes back no further than it has known that member.
 // That limit is the current epoch until the epoch rises. It is therefore stored with the new state, and needs no write of its own.
 
-const knownKey = "pubsub.1.known "
+const (
+	knownKey = "pubsub.1.known "
+	// maxAbsent limits the entries of members that the directory lacks. They may return, as after REFRESH CLUSTER on this host.
+	maxAbsent = 1000
+)
 
 type knownMember struct {
 	QMID  string          `json:"qmid"` // unlike the generation it outlasts REFRESH CLUSTER, as waiting publications do
@@ -34,8 +38,12 @@ func (c *clusters) knownAfter(current, next hierarchy.Epoch) (known map[pubsub.P
 		}
 		known[peer] = k
 	}
-	for peer := range c.known {
-		if _, stays := known[peer]; !stays {
+	for peer, k := range c.known {
+		switch _, present := c.members[peer]; {
+		case present:
+		case len(known) < len(c.members)+maxAbsent:
+			known[peer] = k
+		default:
 			entries = append(entries, qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(knownKey, peer)})
 		}
 	}

@@ -48,3 +48,33 @@ func TestRestartedHostUsesAnOldRouteOnlyForAMemberOfThatTime(t *testing.T) {
 		})
 	}
 }
+
+// D moves from topic host B to A, whose publication without an epoch waits on B. B's epoch then rises while its directory lacks A.
+func TestHostRemembersAMemberThatItsDirectoryLacksForAWhile(t *testing.T) {
+	simulate(t, topology{members: []string{"A", "B", "C"}, hosts: []string{"B"}}, 0, func(w *simulation) {
+		a, b, d := w.sites["A"], w.sites["B"], w.sites["D"]
+		w.stopped[[2]string{"B", "A"}] = true
+		b.mqsc("ALTER QLOCAL(" + pubs + ") GET(DISABLED)")
+		d.subscribe("S", "N/1")
+		d.mqsc("ALTER QMGR PARENT(B)")
+		w.settle()
+		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+		md.Persistence = mqi.MQPER_PERSISTENT
+		must(w, a.conn.Put1(w.Context(), mover.Destination{Topic: "N/1"}.Descriptor(), &md, &pmo, []byte("x")))
+		clear(w.stopped)
+		w.settle()
+		d.mqsc("ALTER QMGR PARENT(A)")
+		w.settle()
+
+		b.unknown.Store("A", true)
+		b.directoryChanged()
+		w.settle()
+		b.mqsc("ALTER QMGR PARENT(TYPO)") // raises the epoch
+		w.settle()
+		b.unknown.Clear()
+		b.crash()
+		b.mqsc("ALTER QLOCAL(" + pubs + ") GET(ENABLED)")
+		w.settle()
+		w.equal("after the move", d.received(), "x")
+	})
+}

@@ -79,6 +79,7 @@ type site struct {
 	conn   *qmgr.Conn
 
 	outside          atomic.Bool // of the cluster, which the other members do not notice
+	unknown          sync.Map    // the names of the members that its directory lacks
 	directoryChanged func()
 }
 
@@ -96,7 +97,7 @@ func (s *site) setOutside(outside bool) {
 
 func (s *site) Members(string) (others []directory.Member) {
 	for _, name := range s.sim.members {
-		if name != s.name {
+		if _, unknown := s.unknown.Load(name); name != s.name && !unknown {
 			identity, _ := s.sim.identities.LoadOrStore(name, directory.Member{QMID: name})
 			member := identity.(directory.Member)
 			member.Name, member.PubSub = name, directory.PubSubOn

@@ -22,7 +22,7 @@ type clusters struct {
 	coverage routing.Coverage
 	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
-	known    map[pubsub.Peer]knownMember     // the members when the epoch last rose
+	known    map[pubsub.Peer]knownMember     // the present and former members when the epoch last rose
 }
 
 type clusterMember struct {
