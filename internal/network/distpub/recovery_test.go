@@ -222,6 +222,7 @@ func TestHoldEndsWithoutASilentChild(t *testing.T) {
 		hub.publish("N/B", "local")
 		time.Sleep(pastTheHold)
 		hub.wantLogged("AMQ5832W", !isMove(t))
+		hub.wantLogged("AMQ5831I", strings.HasSuffix(t.Name(), "re-created")) // a forgotten child is no longer awaited
 		testnet.ResetChannels(b.Node, hub.Node)
 		hub.waitProxies("N/B")
 		if strings.HasSuffix(t.Name(), "re-created") {
