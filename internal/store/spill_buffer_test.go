@@ -358,3 +358,20 @@ func TestBackoutInAWrittenBufferTakesNoMemory(t *testing.T) {
 	}
 	m.checkAll()
 }
+
+func TestTrimTakesTheFreeExtentsOfAWrittenBuffer(t *testing.T) {
+	m := newSpillRig(t, Options{MemoryLimit: 1}).queue(1, 1)
+	m.ok(m.blockWrite().wait())
+	const freed = 240
+	for range freed {
+		m.get(len(m.seqs) - 5)
+	}
+	m.s.vol.trimSpill()
+	if n := len(m.s.spill.gaps[0]) + len(m.s.spill.holes[0]); n != freed {
+		t.Errorf("%d extents can be reused, want %d", n, freed)
+	}
+	for range freed {
+		m.ok(m.put(100))
+	}
+	m.checkAll()
+}
