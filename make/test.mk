@@ -14,7 +14,7 @@ TOGETHER = $(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-s
 GOTEST = $(GO) test -vet=off -timeout 40m -p $(TEST_JOBS)
 
 # The slowest packages start first.
-SLOWEST = ./internal/network/group ./cmd/qmgrd ./internal/tests/testnet/programs ./internal/store ./internal/qmgr
+SLOWEST = ./internal/network/group ./cmd/qmgrd ./internal/network/distpub ./internal/tests/testnet/programs ./internal/store ./internal/qmgr
 
 # A long test begins with testtier.Long(t), which skips it under -short.
 LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/tests/lint/')

@@ -34,7 +34,8 @@ SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('orders') AUTHADD(CONNECT,INQ,SETALL)`)
 	"distant alias": func(_ *testing.T, hub, _ node) {
 		hub.MQSC("DEFINE QREMOTE(FAR) RQMNAME(FAR) XMITQ(B)")
 	},
-	"stopped child": func(_ *testing.T, _, b node) {
+	"stopped child": func(_ *testing.T, hub, b node) {
+		hub.retryEachSecond(b)
 		b.Stop()
 	},
 }

@@ -60,6 +60,11 @@ func connect(a, b node) []*testnet.Link {
 	return []*testnet.Link{testnet.Channel(a.Node, b.Node, attrs), testnet.Channel(b.Node, a.Node, attrs)}
 }
 
+// retryEachSecond prepares the channel to a neighbor that will be down for minutes. With SHORTTMR(0) it tries 20 times a second.
+func (n node) retryEachSecond(to node) {
+	n.MQSC("ALTER CHANNEL(%s.%s) CHLTYPE(SDR) SHORTTMR(1)", n.Name, to.Name)
+}
+
 // chain starts QM1, QM2 and so on, each the parent of the next, and waits until they have exchanged their snapshots.
 func chain(t testing.TB, length int) []node {
 	t.Helper()
@@ -173,8 +178,10 @@ func (n node) tryPublish(topic string, m *mq.Message, flags int32) error {
 
 func (n node) publish(topic string, texts ...string) {
 	n.t.Helper()
+	c := n.Connect()
+	defer c.Close()
 	for _, text := range texts {
-		must(n.t, n.tryPublish(topic, persistent(text), 0))
+		must(n.t, c.Publish(n.t.Context(), topic, persistent(text), mq.PubOptions{}))
 	}
 }
 

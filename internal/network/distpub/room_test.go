@@ -14,8 +14,10 @@ import (
 // publishSeries publishes the numbers from first to last. Up to 80 they take three topics below N/B in turn. The others
 // share one, because they can fill a transmission queue, and a retry keeps the order only within a topic.
 func (n node) publishSeries(first, last int) {
+	c := n.Connect()
+	defer c.Close()
 	for i, text := range series(first, last) {
-		n.publish(fmt.Sprint("N/B/", min(first+i, 80)%3), text)
+		must(n.t, c.Publish(n.t.Context(), fmt.Sprint("N/B/", min(first+i, 80)%3), persistent(text), mq.PubOptions{}))
 	}
 }
 
@@ -31,6 +33,7 @@ func series(first, last int) (texts []string) {
 func silentSubscriber(t *testing.T, recorded string) (hub, a, b node, restore func()) {
 	hub, a, b = star(t)
 	hub.MQSC("ALTER QLOCAL(B) MAXDEPTH(100)")
+	hub.retryEachSecond(b)
 	for _, n := range []node{hub, a, b} {
 		if n.Name == recorded {
 			n.subscribe("KNOWN", "N/B/#")
