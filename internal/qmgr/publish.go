@@ -228,7 +228,11 @@ func (p *putting) stageOnTopic() mqi.RC {
 		p.stageClear()
 	}
 	c.overdueCopies(p.by)
-	subs := pub.recipients(pub.candidates(c.matches[:0]))
+	subs := pub.candidates(c.matches[:0])
+	if len(u.retained) > 0 && u.retained[0].Head != nil {
+		subs = withoutLate(subs, u.retained[0].Seen)
+	}
+	subs = pub.recipients(subs)
 	c.matches = subs
 	forwarded, rc := m.forward(u, pub, subs)
 	if rc != 0 {

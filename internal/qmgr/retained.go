@@ -50,7 +50,7 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 			continue
 		}
 		pub.late = true
-		local := pub.recipients(subs.tree.Match(nil, c.Topic))
+		local := pub.recipients(withoutLate(subs.tree.Match(nil, c.Topic), newest))
 		late := slices.DeleteFunc(append(local, pub.proxies...), func(s *pubsub.Sub) bool {
 			st, ok := s.Owner.(*subState)
 			return !ok || st.newOnly || !st.createdAfter(c)
@@ -66,6 +66,14 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 		}
 		c.Seen, c.Recovered = newest, false
 	}
+}
+
+// withoutLate removes the subscriptions that will get their copies from lateCopies, because they are newer than seen.
+func withoutLate(matched []*pubsub.Sub, seen uint64) []*pubsub.Sub {
+	return slices.DeleteFunc(matched, func(s *pubsub.Sub) bool {
+		st, ok := s.Owner.(*subState)
+		return ok && st.born > seen && !st.newOnly && s.Type != pubsub.SubProxy
+	})
 }
 
 // lateProxies returns the peers whose matching proxy subscriptions are newer than a change.

@@ -104,7 +104,7 @@ func (s *Store) locked(f func()) {
 	f()
 }
 
-// Subscriptions returns the number of the newest subscription.
+// Subscriptions returns the number up to which subscriptions have entered the tree. A search of the tree can also find newer ones.
 func (s *Store) Subscriptions() uint64 { return s.subscriptions.Load() }
 
 // Subscribe numbers a subscription and calls add, which enters it in the tree. It returns the number of the last change.
@@ -112,7 +112,9 @@ func (s *Store) Subscriptions() uint64 { return s.subscriptions.Load() }
 func (s *Store) Subscribe(add func(number uint64) error) (upTo uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.last, add(s.subscriptions.Add(1))
+	number := s.subscriptions.Load() + 1
+	defer s.subscriptions.Store(number) // only after add, because publishers read it without the lock
+	return s.last, add(number)
 }
 
 // Submit adds changes to a transaction and submits it. First it calls catchUp, without the lock, until no subscription is
