@@ -136,13 +136,17 @@ func (e *Engine) stopCommand(r *executor.Request, ch *channel, d *definition) *a
 			}
 		}
 	}
-	wasStopped := e.controlOf(ch).Stopped
+	var changed bool
+	var err error
 	if some {
 		end()
-	} else if err := e.stopAll(ch, d, wanted != Inactive, end); err != nil {
+	} else {
+		changed, err = e.stopAll(ch, d, wanted != Inactive, end)
+	}
+	if err != nil {
 		return outcome(r, err)
 	}
-	if len(ended) == 0 && wasStopped == e.controlOf(ch).Stopped && !command.Yes(c, "IGNSTATE") {
+	if len(ended) == 0 && !changed && !command.Yes(c, "IGNSTATE") {
 		return command.Failed(mqi.MQRCCF_CHANNEL_NOT_ACTIVE, command.MsgChannelIdle, d.name)
 	}
 	e.await(r.Context(), ended, stopWait)
@@ -153,17 +157,19 @@ func (e *Engine) stopCommand(r *executor.Request, ch *channel, d *definition) *a
 	return outcome(r, nil)
 }
 
-// stopAll ends a channel's instances by calling end, and leaves it STOPPED or INACTIVE.
-func (e *Engine) stopAll(ch *channel, d *definition, stopped bool, end func()) error {
+// stopAll ends a channel's instances by calling end, and leaves it STOPPED or INACTIVE. It reports whether the channel has
+// entered or left the state STOPPED.
+func (e *Engine) stopAll(ch *channel, d *definition, stopped bool, end func()) (changed bool, err error) {
 	ch.command.Lock()
 	defer ch.command.Unlock()
+	changed = stopped != e.controlOf(ch).Stopped
 	end() // first, so that a sender does not take its disabled queue for an error
 	if !stopped {
 		defer e.qm.Retrigger(d.xmitQ)
-		return e.markEnabled(ch, false)
+		return changed, e.markEnabled(ch, false)
 	}
 	defer end() // a partner may have called meanwhile
-	return e.markStopped(ch, d)
+	return changed, e.markStopped(ch, d)
 }
 
 func (a *agent) stop(mode string) {

@@ -92,6 +92,17 @@ var stories = []struct {
 	{"the topic host crashes after a move to a cut-off member", routedNewcomer, func(w *world, a, _ *node) {
 		w.moveToCutOffMember(func() { a.undergo(crash, 0) })
 	}},
+	{"a stop that waits for a start reports success", parentAndChild, func(w *world, _, b *node) {
+		b.insist("STOP CHANNEL(A.B)")
+		time.Sleep(time.Second)
+		go b.insist("START CHANNEL(A.B)")
+		time.Sleep(w.shape.syncTime / 2)
+		err := b.try("STOP CHANNEL(A.B)")
+		if err != nil {
+			w.violate(failed, b, nil, "STOP CHANNEL: %v", err)
+		}
+		b.insist("START CHANNEL(A.B)")
+	}},
 	{"join-retained", newcomer, func(w *world, _, b *node) {
 		b.put(burst{kind: retained, persistent: true})
 		b.insist("STOP CHANNEL(B.A)")
