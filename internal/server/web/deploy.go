@@ -24,11 +24,11 @@ func (s *Server) postDeploy(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9107E", "this queue manager has no message flows")
 	}
 	var request deploy.Request
-	body := &scriptsBody{quota: s.scripts}
-	defer body.release()
-	if err := body.decode(w, r, &request, "a JSON object with scripts"); err != nil {
+	release, err := s.scripts.Decode(w, r, &request, &request.Scripts, "a JSON object with scripts")
+	if err != nil {
 		return err
 	}
+	defer release()
 	c, err := s.commandSession(r, "qmgrd flow deploy")
 	if err != nil {
 		return err

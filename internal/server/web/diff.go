@@ -14,11 +14,11 @@ func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9104E", "this server cannot compare scripts")
 	}
 	var scripts []diff.Script
-	body := &scriptsBody{quota: s.scripts}
-	defer body.release()
-	if err := body.decode(w, r, &scripts, "a JSON array of scripts"); err != nil {
+	release, err := s.scripts.Decode(w, r, &scripts, &scripts, "a JSON array of scripts")
+	if err != nil {
 		return err
 	}
+	defer release()
 	compare := s.opt.Diff.Predict
 	if r.URL.Path == api.DriftPath {
 		compare = s.opt.Diff.Drift

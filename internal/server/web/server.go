@@ -35,6 +35,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/server/web/messaging"
+	"github.com/qmgrd/qmgrd/internal/server/web/scriptbody"
 	"github.com/qmgrd/qmgrd/internal/server/web/signin"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -108,7 +109,7 @@ type Options struct {
 
 // Server is the HTTP door of one manager.
 type Server struct {
-	scripts *membudget.Quota // see scriptsBody
+	scripts *scriptbody.Limit
 
 	successor atomic.Pointer[func(context.Context) *Server] // see ForwardTo
 
@@ -135,7 +136,7 @@ type Server struct {
 
 // New makes the door; Serve opens it.
 func New(o Options) *Server {
-	s := &Server{scripts: newScriptsQuota(), opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
+	s := &Server{scripts: scriptbody.NewLimit(membudget.Hard()), opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
 		slots: make(chan struct{}, exchange.MaxRequests), urgent: make(chan struct{}, maxUrgent),
 		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
