@@ -52,8 +52,9 @@ type Trial struct {
 func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Plan, error) {
 	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, Defined: map[string]bool{}, id: id,
 		edits: map[string]edits{}}
+	memory := newMemoryGuard()
 	for _, script := range request.Scripts {
-		p := &planner{Trial: t, plan: plan, file: script.Name}
+		p := &planner{Trial: t, plan: plan, file: script.Name, memory: memory}
 		var run mqsc.Executor = p
 		if request.Audit != nil {
 			run = request.Audit(p)
@@ -87,6 +88,7 @@ type planner struct {
 	plan    *Plan
 	file    string
 	current *tried // whose reply was read last
+	memory  *memoryGuard
 }
 
 type tried struct {
@@ -123,6 +125,10 @@ func (t *tried) Wait(context.Context) *attr.Reply {
 func (p *planner) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
 	plan, t := p.plan, p.current
 	p.current = nil
+	err := p.memory.check()
+	if err != nil {
+		return err
+	}
 	if syntax != nil {
 		note := diff.SyntaxNote(p.file, src, syntax)
 		plan.addNote(true, note, note.Messages...)
