@@ -69,7 +69,7 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 }
 
 // withoutLate removes the subscriptions that will get their copies from lateCopies, because they are newer than seen.
-// Proxy subscriptions and those for new publications only stay, because lateCopies makes no copy for them.
+// It keeps proxy subscriptions and those with MQSO_NEW_PUBLICATIONS_ONLY, because lateCopies makes no copy for them.
 func withoutLate(matched []*pubsub.Sub, seen uint64) []*pubsub.Sub {
 	return slices.DeleteFunc(matched, func(s *pubsub.Sub) bool {
 		st, ok := s.Owner.(*subState)

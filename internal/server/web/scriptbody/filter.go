@@ -14,22 +14,26 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 )
 
-// textKey is that of diff.Script.Text. The JSON decoder handles a text whose key is spelled in another way.
+// textKey is that of diff.Script.Text. The JSON decoder itself handles a text whose key has escape sequences.
 const textKey = `"text"`
+
+// blockSize is the step by which the texts grow in a request of unknown length.
+const blockSize = 256 << 10
 
 var errNotBase64 = errors.New("a text is not valid base64")
 
 // textFilter passes JSON on, but decodes each script's text as it arrives, and replaces it with a placeholder. A json.Decoder would
 // buffer the whole body first, which takes several times the memory.
 type textFilter struct {
-	body *bufio.Reader
-	room *room
+	body  *bufio.Reader
+	share *share
 
 	pending      []byte // passed on next
 	inString     bool
 	afterTextKey bool // only white space and colons have followed textKey
 
-	decoded []byte          // all texts
+	blocks  [][]byte        // all texts, one after the other. There is at least one block.
+	decoded int             // their total length
 	texts   map[string]span // by placeholder
 }
 
@@ -37,9 +41,13 @@ type span struct{ from, to int }
 
 // restore gives the scripts their texts in place of the placeholders.
 func (f *textFilter) restore(scripts []diff.Script) {
+	all := f.blocks[0]
+	if len(f.blocks) > 1 {
+		all = bytes.Join(f.blocks, nil)
+	}
 	for i := range scripts {
 		if s, ok := f.texts[string(scripts[i].Text)]; ok {
-			scripts[i].Text = f.decoded[s.from:s.to:s.to]
+			scripts[i].Text = all[s.from:s.to:s.to]
 		}
 	}
 }
@@ -53,7 +61,7 @@ func (f *textFilter) Read(p []byte) (n int, err error) {
 	}
 	n = copy(p, f.pending)
 	f.pending = f.pending[n:]
-	err = f.room.use(n * costPerJSONByte)
+	err = f.share.use(n*costPerJSONByte + bytes.Count(p[:n], []byte(","))*costPerComma)
 	if err != nil {
 		return 0, err
 	}
@@ -78,7 +86,7 @@ func (f *textFilter) next() ([]byte, error) {
 		return f.takeText()
 	default:
 		piece, _ = f.body.Peek(len(textKey)) // the next call meets an error again
-		f.afterTextKey = string(piece) == textKey
+		f.afterTextKey = bytes.EqualFold(piece, []byte(textKey))
 		if !f.afterTextKey {
 			piece, f.inString = piece[:1], true
 		}
@@ -90,7 +98,7 @@ func (f *textFilter) next() ([]byte, error) {
 // takeText decodes the string that begins at the next byte, and returns the JSON of its placeholder.
 func (f *textFilter) takeText() ([]byte, error) {
 	_, _ = f.body.Discard(1)
-	from := len(f.decoded)
+	from := f.decoded
 	var encoded []byte
 	for ended := false; !ended; {
 		var characters []byte
@@ -114,19 +122,27 @@ func (f *textFilter) takeText() ([]byte, error) {
 		encoded = slices.Delete(encoded, 0, ready)
 	}
 	placeholder := rand.Text()
-	f.texts[placeholder] = span{from, len(f.decoded)}
+	f.texts[placeholder] = span{from, f.decoded}
 	return json.Marshal([]byte(placeholder))
 }
 
 func (f *textFilter) appendText(encoded []byte) error {
-	err := f.room.use(base64.StdEncoding.DecodedLen(len(encoded)))
+	size := base64.StdEncoding.DecodedLen(len(encoded))
+	err := f.share.use(size)
 	if err != nil {
 		return err
 	}
-	f.decoded, err = base64.StdEncoding.AppendDecode(f.decoded, encoded)
+	last := f.blocks[len(f.blocks)-1]
+	if cap(last)-len(last) < size {
+		last = make([]byte, 0, blockSize)
+		f.blocks = append(f.blocks, last)
+	}
+	grown, err := base64.StdEncoding.AppendDecode(last, encoded)
 	if err != nil {
 		return errNotBase64
 	}
+	f.blocks[len(f.blocks)-1] = grown
+	f.decoded += len(grown) - len(last)
 	return nil
 }
 

@@ -31,7 +31,7 @@ func TestScriptsCanTakeThreeSeventhsOfTheMemoryLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			limit := NewLimit(7 << 20)
-			for range 2 { // a refused request, a malformed one and a finished one all return their room
+			for range 2 { // a refused request, a malformed one and a finished one all release their share
 				_, _, err := post(limit, reader(bodyWith(1 << 20)[:1<<20]))
 				if err == nil || !strings.Contains(err.Error(), "unexpected EOF") {
 					t.Fatalf("a request that was cut off got %v", err)
@@ -50,18 +50,33 @@ func TestScriptsCanTakeThreeSeventhsOfTheMemoryLimit(t *testing.T) {
 	}
 }
 
-func TestScriptNeedsLittleMoreMemoryThanItsSize(t *testing.T) {
+func TestMemoryFollowsTheSizeOfAScript(t *testing.T) {
 	const size = 6 << 20
-	body := strings.NewReader(bodyWith(size))
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	scripts, _, err := post(NewLimit(1<<30), body)
-	runtime.ReadMemStats(&after)
-	if err != nil || len(scripts[0].Text) != size {
-		t.Fatal(err)
+	for name, c := range map[string]struct {
+		body    io.Reader
+		percent uint64
+	}{
+		"known length":   {strings.NewReader(bodyWith(size)), 110},
+		"capital key":    {strings.NewReader(strings.Replace(bodyWith(size), "text", "Text", 1)), 110},
+		"unknown length": {io.MultiReader(strings.NewReader(bodyWith(size))), 215},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		scripts, _, err := post(NewLimit(1<<30), c.body)
+		runtime.ReadMemStats(&after)
+		if err != nil || len(scripts[0].Text) != size {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > size/100*c.percent {
+			t.Errorf("%s: %d bytes were allocated for %d", name, allocated, size)
+		}
 	}
-	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > size/10*11 {
-		t.Errorf("%d bytes were allocated for %d", allocated, size)
+}
+
+func TestEmptyScriptsCountTowardsTheLimit(t *testing.T) {
+	_, _, err := post(NewLimit(7<<20), strings.NewReader("["+strings.Repeat("{},", 100_000)+"{}]"))
+	if err == nil || !strings.Contains(err.Error(), "do not fit") {
+		t.Fatalf("got %v", err)
 	}
 }
 
