@@ -2,7 +2,9 @@ package diff
 
 import (
 	"fmt"
-	"runtime/metrics"
+	"runtime"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 )
 
 const (
@@ -13,9 +15,12 @@ const (
 // checkMemory ends a prediction if the process, with more bytes, would use over two thirds of its memory budget. The rest is
 // left to the applications and the garbage collector.
 func (s *Service) checkMemory(more int64) error {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	if limit := s.MemoryLimit(); int64(live[0].Value.Uint64())+more > limit/3*2 {
+	limit := s.MemoryLimit()
+	over := func() bool { return membudget.Live()+more > limit/3*2 }
+	if over() {
+		runtime.GC() // the last reading may include an earlier request that was refused
+	}
+	if over() {
 		return fmt.Errorf("the comparison does not fit in the queue manager's memory budget of %d MiB; "+
 			"raise the budget, or compare with a restored backup", limit>>20)
 	}

@@ -2,24 +2,39 @@ package deploy
 
 import (
 	"fmt"
+	"runtime"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 )
 
-// memoryGuard ends a trial before the system would kill the process. A command takes far more memory than its text.
+// Percentages of the hard memory limit. The runtime and the program itself need most of the rest.
+const (
+	refuseFrom  = 80
+	collectStep = 4 // the growth of the heap between two collections near that limit
+	minGrowth   = 6 // a deployment that has added less is not why memory is short
+)
+
+// memoryGuard ends a deployment before the system would kill the process. A command takes far more memory than its text.
 type memoryGuard struct {
-	lowest int64 // of the memory in use. The first reading can include data that has since become garbage.
+	lowest    int64 // reading of membudget.Live; the first one can include what has since become garbage
+	collected int64 // the reading after the guard's last collection
 }
 
 func newMemoryGuard() *memoryGuard { return &memoryGuard{lowest: membudget.Live()} }
 
-// check fails once three quarters of the hard limit are in use, unless the trial is too small to be the cause.
+// check collects garbage itself near the limit, because the runtime's collections can lag, or may not know of the limit.
 func (g *memoryGuard) check() error {
-	live, hard := membudget.Live(), membudget.Hard()
-	g.lowest = min(g.lowest, live)
-	if live < hard/4*3 || live-g.lowest < hard/16 {
+	hard := membudget.Hard()
+	percent := hard / 100
+	g.lowest = min(g.lowest, membudget.Live())
+	if membudget.Allocated() < max(refuseFrom*percent, g.collected)+collectStep*percent {
 		return nil
 	}
-	return fmt.Errorf("the commands do not fit in the queue manager's memory limit of %d MiB, so none was applied; "+
+	runtime.GC()
+	g.collected = membudget.Live()
+	if g.collected < refuseFrom*percent || g.collected-g.lowest < minGrowth*percent {
+		return nil
+	}
+	return fmt.Errorf("the deployment's commands do not fit in the queue manager's memory limit of %d MiB; "+
 		"deploy fewer at a time, or give it more memory", hard>>20)
 }

@@ -33,6 +33,7 @@ type Plan struct {
 
 	others []step // the commands for other objects
 	id     auth.Identity
+	memory *memoryGuard
 }
 
 type step struct {
@@ -51,10 +52,9 @@ type Trial struct {
 // Plan tries the scripts. The report has every command that would fail.
 func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Plan, error) {
 	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, Defined: map[string]bool{}, id: id,
-		edits: map[string]edits{}}
-	memory := newMemoryGuard()
+		edits: map[string]edits{}, memory: newMemoryGuard()}
 	for _, script := range request.Scripts {
-		p := &planner{Trial: t, plan: plan, file: script.Name, memory: memory}
+		p := &planner{Trial: t, plan: plan, file: script.Name}
 		var run mqsc.Executor = p
 		if request.Audit != nil {
 			run = request.Audit(p)
@@ -73,6 +73,11 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 // RunOthers runs the commands for other objects on the live queue manager, up to the first that fails.
 func (p *Plan) RunOthers(ctx context.Context, m *qmgr.Manager) {
 	for _, s := range p.others {
+		err := p.memory.check()
+		if err != nil {
+			p.addNote(true, s.note, err.Error())
+			return
+		}
 		reply := executor.For(m).Execute(ctx, s.command, p.id)
 		p.addNote(reply.Failed(), s.note, diff.Problems(reply)...)
 		if reply.Failed() {
@@ -88,7 +93,6 @@ type planner struct {
 	plan    *Plan
 	file    string
 	current *tried // whose reply was read last
-	memory  *memoryGuard
 }
 
 type tried struct {
@@ -125,7 +129,7 @@ func (t *tried) Wait(context.Context) *attr.Reply {
 func (p *planner) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
 	plan, t := p.plan, p.current
 	p.current = nil
-	err := p.memory.check()
+	err := plan.memory.check()
 	if err != nil {
 		return err
 	}

@@ -41,8 +41,13 @@ func Limit() int64 {
 func Tight() bool { return Live() > Limit()/3 }
 
 // Live returns the bytes that the last garbage collection found in use.
-func Live() int64 {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	return int64(live[0].Value.Uint64())
+func Live() int64 { return readMetric("/gc/heap/live:bytes") }
+
+// Allocated returns the bytes on the heap now, including garbage.
+func Allocated() int64 { return readMetric("/memory/classes/heap/objects:bytes") }
+
+func readMetric(name string) int64 {
+	sample := []metrics.Sample{{Name: name}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
 }

@@ -54,14 +54,15 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	}
 	for _, refused := range []struct{ script, want string }{
 		{comments(44), "the scripts do not fit"},
-		{queues.String(), "the commands do not fit"},
-		{queues.String(), "the commands do not fit"}, // while the first one is still counted as in use
+		{queues.String(), "commands do not fit"},
+		{queues.String(), "commands do not fit"}, // while the first one is still counted as in use
 	} {
 		if reply := postDeployment(t, l.node, refused.script+copyingFlow); !strings.Contains(reply, refused.want) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
 		}
 		l.sample()
 	}
+	l.node.Diff("DEFINE QLOCAL(SMALL)")
 	if _, err := l.node.TryMQSC("DISPLAY QLOCAL(Q0)"); err == nil {
 		t.Error("a refused deployment has defined a queue")
 	}
