@@ -280,7 +280,9 @@ func (ed *editor) compile(d *objdef.Def) *attr.Reply {
 }
 
 func (ed *editor) submit() *attr.Reply {
-	keys := slices.Collect(maps.Keys(ed.changes))
+	keys := slices.SortedFunc(maps.Keys(ed.changes), func(a, b qmgr.Key) int { // qmgrd diff lists the changes in this order
+		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Name, b.Name))
+	})
 	objects, refusal := ed.request.Latch(keys...)
 	if refusal != nil {
 		return refusal

@@ -3,6 +3,7 @@ package diff_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -134,5 +135,20 @@ func BenchmarkDiff(b *testing.B) {
 		if r := n.Diff(script.String()); len(r.Changes) != 1000 {
 			b.Fatalf("%d changes", len(r.Changes))
 		}
+	}
+}
+
+func TestPartsOfAReplacedFlowAreListedInOrder(t *testing.T) {
+	n := start(t)
+	n.MQSC("DEFINE FLOW(F)")
+	for i := range 20 {
+		n.MQSC("DEFINE FNODE(N%02d) FLOW(F) NTYPE(PASSTHRU)", i)
+	}
+	var names []string
+	for _, change := range n.Diff("DEFINE FLOW(F) REPLACE").Changes {
+		names = append(names, change.Name)
+	}
+	if len(names) != 20 || !slices.IsSorted(names) {
+		t.Errorf("got %q", names)
 	}
 }
