@@ -42,7 +42,7 @@ func (w *world) routeFreeAt(m *message, to *node) (free time.Time, known bool) {
 		switch {
 		case d.began.After(free.Add(punctual)), d.is(operationNames(flowOperations)...):
 		case d.is(stops...) && !onRoute:
-			if d.node.servesAsFormerParent(m, to) {
+			if d.node.servesAsFormerParent(m, to) || d.node.gainsRouteTo(to, m) {
 				free = later(free, d.silentUntil())
 			}
 		case d.is(replacements...):
@@ -52,6 +52,15 @@ func (w *world) routeFreeAt(m *message, to *node) (free time.Time, known bool) {
 		}
 	}
 	return free, true
+}
+
+// gainsRouteTo reports whether the subscriber's subtree first joined n between the put of a publication and its arrival.
+func (n *node) gainsRouteTo(subscriber *node, m *message) bool {
+	joins := n.w.between(m.period, m.period, []string{join}).begunBy(m.arrived[subscriber])
+	return m.isPublication() && joins.where(func(j *disturbance) bool {
+		enters := slices.Contains(j.subtree, subscriber) && !slices.Contains(j.subtree, m.sender)
+		return enters && j.began.After(m.sent) && j.node.childOf == n.index
+	}).exist()
 }
 
 // servesAsFormerParent reports whether a publication may pass n because a restored child's backup names n as the parent. If the hold
