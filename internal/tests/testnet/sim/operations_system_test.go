@@ -46,9 +46,14 @@ func (a action) deleteSystemQueue() {
 	n.defineAsAdvised(queue)
 }
 
-func (a action) loseState() {
-	n := a.node
-	a.once(pick(a.rand, "DELETE QLOCAL("+stateQueue+") PURGE", "CLEAR QLOCAL("+stateQueue+")"))
+func (a action) loseState() { a.emptyStateQueue(pick(a.rand, true, false)) }
+
+func (a action) emptyStateQueue(deleteIt bool) {
+	n, command := a.node, "CLEAR QLOCAL("+stateQueue+")"
+	if deleteIt {
+		a.object, command = stateQueue, "DELETE QLOCAL("+stateQueue+") PURGE"
+	}
+	a.once(command)
 	start := a.keepStopped(n)
 	start()
 	time.Sleep(a.lasts)
