@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxBody leaves share for the base64 encoding of the scripts.
+	// maxBody allows for the base64 encoding of the scripts.
 	maxBody = diff.MaxInput / 2 * 3
 
 	// These costs apply to what is not the text of a script.
