@@ -331,3 +331,54 @@ func TestUpdateFromBeforeARestoreUndoesNoLaterOne(t *testing.T) {
 	w.step(w.nodes[0], late)
 	w.wantConverged(w.nodes...)
 }
+
+func TestDigestFromBeforeARestoreHidesNoMissingUpdate(t *testing.T) {
+	w, n := settled(t)
+	owner := w.nodes[2]
+	for _, backedUp := range w.nodes {
+		backedUp.backup = backedUp.clone()
+	}
+	owner.queues["Q"] = "after the backup"
+	w.define(owner)
+	w.settle()
+	w.step(n, Repeat{})
+	late := w.flight
+	w.flight, owner.partition = nil, 1
+	for _, restored := range []*node{w.nodes[0], w.nodes[1], n} {
+		restored.disk, restored.machine = restored.backup.clone(), nil
+	}
+	for _, restored := range []*node{w.nodes[0], w.nodes[1], n} {
+		w.start(restored)
+	}
+	w.settle()
+	for _, p := range late {
+		w.step(p.to, p.message)
+	}
+	w.run(1, time.Second)
+	owner.partition = 0
+	w.step(owner, Repeat{})
+	w.settle()
+	w.wantConverged(w.nodes...)
+}
+
+func TestMessagesInOrderCauseNoFurtherDigest(t *testing.T) {
+	w, n := settled(t)
+	w.step(n, Repeat{})
+	before := w.sent
+	w.settle()
+	if replies := w.sent - before; replies != 2 {
+		t.Errorf("two digests caused %d messages, want their two replies", replies)
+	}
+}
+
+func TestExchangeEndsAfterAllClocksGoBack(t *testing.T) {
+	w, n := settled(t)
+	w.now = w.now.Add(-10 * time.Minute)
+	for _, member := range w.nodes {
+		w.step(member, Repeat{})
+	}
+	n.queues["Q"] = "new"
+	w.define(n)
+	w.run(1, time.Second) // fails if the traffic does not stop
+	w.wantConverged(w.nodes...)
+}

@@ -22,6 +22,7 @@ type peer struct {
 	obsolete bool               // used by updatePeers
 	rival    Stamp              // for the next digest
 	query    uint64             // the last Query that it has replied to
+	asOf     uint64             // of the message that arrived last
 	pending  *request
 	failures int // requests in a row without a reply
 }

@@ -26,7 +26,11 @@ func (msg *Message) apply(m *Machine) {
 	m.updatePeers()
 	m.outbid(msg.Stamps[m.own.QMID])
 	m.outbid(msg.Rival)
-	switch p := m.peers[Address{QMID: from.QMID}]; msg.Type {
+	p := m.peers[Address{QMID: from.QMID}]
+	if p != nil {
+		p.noteOrder(msg)
+	}
+	switch msg.Type {
 	case Digest:
 		m.takeDigest(p, msg)
 	case Update:
@@ -34,6 +38,13 @@ func (msg *Message) apply(m *Machine) {
 	case Ack:
 		m.takeAck(msg)
 	}
+}
+
+// noteOrder asks for the peer's stamps again after a message that a later one has overtaken. The message may be from before
+// a restore, and claim sets that the peer no longer holds. If only the peer's clock went back, this costs one digest.
+func (p *peer) noteOrder(msg *Message) {
+	p.digest = p.digest || msg.AsOf < p.asOf
+	p.asOf = msg.AsOf
 }
 
 // takeMarks merges the sender's removals. A removed member can only report its own, and that it has removed this one for silence too.
