@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	v5 "github.com/eclipse/paho.golang/packets"
@@ -194,31 +193,6 @@ func TestAcknowledgedPublicationsSurvivePowerLoss(t *testing.T) {
 	}
 }
 
-// withoutResets returns a relay to the server that ends connections in order. Mosquitto 2.0.11 drops a message if it cannot write its
-// PUBCOMP, as after the reset that a kill causes.
-func (s *server) withoutResets() *server {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(s.t, err)
-	var relays sync.WaitGroup
-	s.t.Cleanup(relays.Wait)
-	context.AfterFunc(s.t.Context(), func() { l.Close() })
-	relays.Go(func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			if broker, err := net.Dial("tcp", s.addr); err == nil {
-				relays.Go(func() { // an error only means that one side has gone
-					_, _ = io.Copy(client, broker)
-					_ = client.(*net.TCPConn).CloseWrite()
-				})
-				_, _ = io.Copy(struct{ io.Writer }{broker}, client)
-				_, _ = io.Copy(io.Discard, client)
-				broker.Close()
-			}
-			client.Close()
-		}
-	})
-	return &server{t: s.t, addr: l.Addr().String(), version: s.version}
-}
-
 func TestMosquittoReceivesEachMessageOnceAcrossTenKills(t *testing.T) {
 	testtier.Long(t)
 	for version, name := range versionNames {
@@ -228,11 +202,8 @@ func TestMosquittoReceivesEachMessageOnceAcrossTenKills(t *testing.T) {
 			output, err := os.Create(filepath.Join(t.TempDir(), "received"))
 			must(t, err)
 			defer output.Close()
-			sub := s.withoutResets().mosquitto("mosquitto_sub", "-c", "-i", "s1", "-q", "2", "-t", "home/#")
-			if sub.Stdout, sub.Stderr = output, os.Stderr; version == 5 {
-				// Mosquitto 2.0.11 counts a duplicate against its receive maximum of 20 for ever, and then ends with a protocol error.
-				sub.Args = append(sub.Args, "-D", "connect", "receive-maximum", "1000")
-			}
+			sub := s.relayForMosquitto().mosquitto("mosquitto_sub", "-c", "-i", "s1", "-q", "2", "-t", "home/#")
+			sub.Stdout, sub.Stderr = output, os.Stderr
 			must(t, sub.Start())
 			t.Cleanup(func() { _ = sub.Wait() }) // the end of the test has killed it
 			s.awaitSessions(1, 1)
