@@ -58,6 +58,7 @@ func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Re
 	if err := d.check(ctx, id, request); err != nil {
 		return nil, err
 	}
+	d.scratch, d.stopped = nil, nil // only the checks use them, and storing the definitions needs their memory
 	if !d.Failed() {
 		d.RunOthers(ctx, e.qm)
 	}
@@ -88,9 +89,9 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	if err != nil || d.Failed() {
 		return err
 	}
-	d.chooseFlows()
-	if d.Failed() {
-		return nil
+	err = d.chooseFlows()
+	if err != nil || d.Failed() {
+		return err
 	}
 	if err := d.live.loadStorage(ctx); err != nil {
 		d.objectTo("open aggregations cannot be counted: %v", err)
@@ -169,7 +170,7 @@ func (d *deployment) changesWhatItUses(f *flow, sources []string) bool {
 }
 
 // chooseFlows decides which flows stop and start, and compiles the new ones.
-func (d *deployment) chooseFlows() {
+func (d *deployment) chooseFlows() error {
 	names, affected := d.affectedFlows(), map[string]bool{}
 	for _, name := range names {
 		affected[name] = true
@@ -177,6 +178,10 @@ func (d *deployment) chooseFlows() {
 	d.after = slices.DeleteFunc(slices.Clone(d.before), func(f *flow) bool { return affected[f.graph.Name] })
 	for _, name := range names {
 		d.choose(name)
+		err := d.CheckMemory()
+		if err != nil {
+			return err
+		}
 	}
 	after := rosterOf(d.after...)
 	d.fanInBefore, d.fanInAfter = rosterOf(d.before...).fanIn, after.fanIn
@@ -184,6 +189,7 @@ func (d *deployment) chooseFlows() {
 		p.checkAgainst(after.related(p.flow))
 		d.report(p, graph.Error)
 	}
+	return nil
 }
 
 // choose leaves a flow running or stopped unless the scripts say otherwise.

@@ -9,10 +9,13 @@ import (
 
 // Percentages of the hard memory limit. The runtime and the program itself need most of the rest.
 const (
-	refuseFrom  = 80
+	refuseFrom  = 85
 	collectStep = 4 // the growth of the heap between two collections near that limit
 	minGrowth   = 6 // a deployment that has added less is not why memory is short
 )
+
+// minReserve is what the runtime and the program need however small the limit is.
+const minReserve = 13 << 20
 
 // memoryGuard ends a deployment before the system would kill the process. A command takes far more memory than its text.
 type memoryGuard struct {
@@ -26,13 +29,14 @@ func newMemoryGuard() *memoryGuard { return &memoryGuard{lowest: membudget.Live(
 func (g *memoryGuard) check() error {
 	hard := membudget.Hard()
 	percent := hard / 100
+	limit := min(refuseFrom*percent, hard-minReserve)
 	g.lowest = min(g.lowest, membudget.Live())
-	if membudget.Allocated() < max(refuseFrom*percent, g.collected)+collectStep*percent {
+	if membudget.Allocated() < max(limit, g.collected)+collectStep*percent {
 		return nil
 	}
 	runtime.GC()
 	g.collected = membudget.Live()
-	if g.collected < refuseFrom*percent || g.collected-g.lowest < minGrowth*percent {
+	if g.collected < limit || g.collected-g.lowest < minGrowth*percent {
 		return nil
 	}
 	return fmt.Errorf("the deployment's commands do not fit in the queue manager's memory limit of %d MiB; "+

@@ -70,6 +70,9 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 	return plan, ctx.Err()
 }
 
+// CheckMemory returns an error if the deployment must end because memory is running out. It can collect garbage.
+func (p *Plan) CheckMemory() error { return p.memory.check() }
+
 // RunOthers runs the commands for other objects on the live queue manager, up to the first that fails.
 func (p *Plan) RunOthers(ctx context.Context, m *qmgr.Manager) {
 	for _, s := range p.others {

@@ -52,10 +52,16 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	for i := range l.limit * 2000 {
 		fmt.Fprintf(&queues, "DEFINE QLOCAL(Q%d)\n", i)
 	}
+	var flows strings.Builder // their definitions fit, but not the compiled flows
+	for i := range l.limit * 120 {
+		fmt.Fprintf(&flows, "DEFINE FLOW(F%d)\nDEFINE FNODE(IN) FLOW(F%[1]d) NTYPE(MQINPUT) QNAME(IN)\n", i)
+		fmt.Fprintf(&flows, "DEFINE FNODE(OUT) FLOW(F%d) NTYPE(MQOUTPUT) QNAME(OUT)\nDEFINE FWIRE(F%[1]d) FROM(IN) FTERM(OUT) TO(OUT)\n", i)
+	}
 	for _, refused := range []struct{ script, want string }{
 		{comments(44), "the scripts do not fit"},
 		{queues.String(), "commands do not fit"},
 		{queues.String(), "commands do not fit"}, // while the first one is still counted as in use
+		{flows.String(), "E: the deployment's commands do not fit"}, // no script is named, because all have been read
 	} {
 		if reply := postDeployment(t, l.node, refused.script+copyingFlow); !strings.Contains(reply, refused.want) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
