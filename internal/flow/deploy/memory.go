@@ -15,7 +15,7 @@ const (
 )
 
 // minReserve is what the runtime and the program need however small the limit is.
-const minReserve = 13 << 20
+const minReserve = 11 << 20
 
 // memoryGuard ends a deployment before the system would kill the process. A command takes far more memory than its text.
 type memoryGuard struct {
@@ -29,7 +29,7 @@ func newMemoryGuard() *memoryGuard { return &memoryGuard{lowest: membudget.Live(
 func (g *memoryGuard) check() error {
 	hard := membudget.Hard()
 	percent := hard / 100
-	limit := min(refuseFrom*percent, hard-minReserve)
+	limit := min(refuseFrom*percent, hard-minReserve-collectStep*percent)
 	g.lowest = min(g.lowest, membudget.Live())
 	if membudget.Allocated() < max(limit, g.collected)+collectStep*percent {
 		return nil
