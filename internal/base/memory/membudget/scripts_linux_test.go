@@ -60,7 +60,7 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	for _, refused := range []struct{ script, want string }{
 		{comments(44), "the scripts do not fit"},
 		{queues.String(), "commands do not fit"},
-		{queues.String(), "commands do not fit"}, // while the first one is still counted as in use
+		{queues.String(), "commands do not fit"},                    // while the first one is still counted as in use
 		{flows.String(), "E: the deployment's commands do not fit"}, // no script is named, because all have been read
 	} {
 		if reply := postDeployment(t, l.node, refused.script+copyingFlow); !strings.Contains(reply, refused.want) {
