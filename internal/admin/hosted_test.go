@@ -36,3 +36,12 @@ func TestStopServiceTwice(t *testing.T) {
 	r.Refuse("AMQ8736E", "STOP SERVICE(S)")
 	r.OK("STOP SERVICE(S) IGNSTATE(YES)")
 }
+
+func TestStartOfAStoppingServiceIsNotIgnored(t *testing.T) {
+	r := qmgrtest.NewRig(t, func(o *qmgr.Options) { o.Services = &slowPrograms{} })
+	r.OK("DEFINE SERVICE(S) SERVTYPE(SERVER) STARTCMD('/bin/prog') STOPCMD('/bin/stop')")
+	r.OK("START SERVICE(S)")
+	r.OK("START SERVICE(S) IGNSTATE(YES)")
+	r.OK("STOP SERVICE(S)")
+	r.Refuse("AMQ8737W", "START SERVICE(S) IGNSTATE(YES)")
+}

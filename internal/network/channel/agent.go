@@ -27,6 +27,7 @@ type agent struct {
 	limit         batchLimit
 	blocked       bool        // the last attempt failed on an undeliverable message, which urgent messages can pass
 	draining      atomic.Bool // a receiver has sent its closing status
+	restart       atomic.Bool // START CHANNEL was accepted while the agent was stopping
 
 	forced         context.Context // ends when the agent must stop at once
 	stopping       context.Context // ends when it must stop after the current batch, or at once
@@ -210,7 +211,11 @@ func (a *agent) finish() {
 	defer close(a.done)
 	adopted := errors.Is(context.Cause(a.stopping), errAdopted)
 	a.abort(nil)
-	a.enter(a.unregister())
+	state := a.unregister()
+	if state == Binding { // its successor reports from now on
+		return
+	}
+	a.enter(state)
 	switch {
 	case a.typ == typeClusterSender:
 		a.e.launchOnDemand(a.ch)
@@ -219,12 +224,20 @@ func (a *agent) finish() {
 	}
 }
 
+// unregister returns the channel's new state. That is Binding if it has launched a successor for an accepted START CHANNEL.
 func (a *agent) unregister() State {
 	e, ch := a.e, a.ch
 	ch.command.Lock()
 	defer ch.command.Unlock()
-	defer e.locked(func() { delete(ch.agents, a.key) })
-	if e.controlOf(ch).Stopped {
+	remove := func() { delete(ch.agents, a.key) }
+	stopped := e.controlOf(ch).Stopped
+	if a.restart.Load() && !stopped {
+		e.locked(remove)
+		e.launch(ch, a.typ, false)
+		return Binding
+	}
+	defer e.locked(remove)
+	if stopped {
 		return Stopped
 	}
 	if !errors.Is(context.Cause(a.stopping), errShutdown) {

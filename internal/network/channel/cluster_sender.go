@@ -33,7 +33,7 @@ func (e *Engine) RemoveSender(name string) {
 	e.locked(func() { ch.onDemand = false })
 	for _, a := range e.agentsOf(ch) {
 		if a.typ == typeClusterSender {
-			a.quiesce(errStopped)
+			a.stop("QUIESCE")
 		}
 	}
 }

@@ -111,6 +111,7 @@ func (e *Engine) startCommand(r *executor.Request, ch *channel, d *definition) *
 	if err == nil && d.calls() {
 		for _, a := range e.agentsOf(ch) {
 			a.update((*status).recovered)
+			a.restart.Store(a.stopping.Err() != nil)
 		}
 		e.launchNow(ch, d.typ)
 	}
@@ -173,7 +174,9 @@ func (e *Engine) stopAll(ch *channel, d *definition, stopped bool, end func()) (
 }
 
 func (a *agent) stop(mode string) {
-	if a.quiesce(errStopped); mode == "FORCE" || mode == "TERMINATE" {
+	a.restart.Store(false)
+	a.quiesce(errStopped)
+	if mode == "FORCE" || mode == "TERMINATE" {
 		a.abort(errStopped)
 	}
 }
@@ -278,7 +281,7 @@ func (e *Engine) deleted(ch *channel, t chlType) {
 	e.launchOnDemand(ch)
 	if !t.clustered() { // it started while DELETE was under way
 		for _, a := range agents {
-			a.quiesce(errStopped)
+			a.stop("QUIESCE")
 		}
 	}
 }

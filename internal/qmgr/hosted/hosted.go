@@ -146,6 +146,15 @@ func (o Object) startsWithQMgr() bool {
 	return o.Get("CONTROL") == "QMGR" || o.Get("CONTROL") == "STARTONLY"
 }
 
+// alreadyActive answers a START that found the object active. IGNSTATE(YES) does not apply to one that was stopping.
+func alreadyActive(c *attr.Command, o Object, rc mqi.RC, message string) *attr.Reply {
+	status, _ := o.Status()
+	if status.State == starting || status.State == running {
+		return alreadyThere(c, o, rc, message)
+	}
+	return command.Failed(rc, message, o.Name)
+}
+
 // alreadyThere answers a START or STOP that finds the object in the state it asks for.
 func alreadyThere(c *attr.Command, o Object, rc mqi.RC, message string) *attr.Reply {
 	if command.Yes(c, "IGNSTATE") {

@@ -89,7 +89,7 @@ func (s *Supervisor) StartListener(c *attr.Command, o Object) *attr.Reply {
 	case s.Listeners == nil:
 		return command.Conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "this queue manager runs without a network")
 	case !o.rename(stopped, starting):
-		return alreadyThere(c, o, mqi.MQRCCF_LISTENER_RUNNING, command.MsgListenerActive)
+		return alreadyActive(c, o, mqi.MQRCCF_LISTENER_RUNNING, command.MsgListenerActive)
 	}
 	if err := s.bind(o); err != nil {
 		return command.Conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "cannot listen on "+listenAddr(o.Def)+": "+err.Error())

@@ -48,7 +48,7 @@ func (s *Supervisor) StartService(c *attr.Command, o Object) *attr.Reply {
 	}
 	switch err := run(o); {
 	case errors.Is(err, errServiceRuns):
-		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_RUNNING, command.MsgServiceActive)
+		return alreadyActive(c, o, mqi.MQRCCF_SERVICE_RUNNING, command.MsgServiceActive)
 	case err != nil:
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, err.Error())
 	}
