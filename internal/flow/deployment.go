@@ -59,6 +59,7 @@ func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Re
 		return nil, err
 	}
 	d.scratch, d.stopped = nil, nil // only the checks use them, and storing the definitions needs their memory
+	d.ReclaimMemory()
 	if !d.Failed() {
 		d.RunOthers(ctx, e.qm)
 	}
@@ -96,8 +97,14 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	if err := d.live.loadStorage(ctx); err != nil {
 		d.objectTo("open aggregations cannot be counted: %v", err)
 	}
-	d.checkWiring()
-	d.checkAutostart()
+	err = d.checkWiring()
+	if err != nil {
+		return err
+	}
+	err = d.checkAutostart()
+	if err != nil {
+		return err
+	}
 	d.checkFanOuts()
 	d.checkOpenAggregations()
 	d.checkWaitingResults()

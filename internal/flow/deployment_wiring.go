@@ -63,14 +63,23 @@ func (old oldWiring) reach(key, source, terminal string) graph.Reach {
 }
 
 // checkWiring includes the flows that stay stopped, because the next restart may start them.
-func (d *deployment) checkWiring() {
+func (d *deployment) checkWiring() error {
 	old := d.oldWiring()
 	for _, p := range d.starting {
 		d.checkWiringOf(p.flow, old, true)
+		err := d.CheckMemory()
+		if err != nil {
+			return err
+		}
 	}
 	for _, f := range d.stopped {
 		d.checkWiringOf(f, old, f.def.Yes("AUTOSTART"))
+		err := d.CheckMemory()
+		if err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 func (d *deployment) checkWiringOf(f *flow, old oldWiring, willRun bool) {
@@ -124,7 +133,7 @@ func (d *deployment) checkRemovedOutputs(f *flow) {
 }
 
 // checkAutostart warns of a stopped flow that would take the work of a running one after a restart.
-func (d *deployment) checkAutostart() {
+func (d *deployment) checkAutostart() error {
 	affected, runs, owners := map[string]bool{}, map[string]bool{}, map[string]*flow{}
 	for _, state := range d.states {
 		affected[state.Name] = true
@@ -141,6 +150,10 @@ func (d *deployment) checkAutostart() {
 		if runs[def.Name] || !def.Yes("AUTOSTART") || len(owners) == 0 {
 			continue
 		}
+		err := d.CheckMemory()
+		if err != nil {
+			return err
+		}
 		var named []*flow
 		for _, part := range d.scratch.parts(def.Name, graph.ClassNode) {
 			n := graph.NodeOf(part)
@@ -155,4 +168,5 @@ func (d *deployment) checkAutostart() {
 				def.Name, owner.graph.Name, source, either(owner.def.Yes("AUTOSTART"), "both have", "only "+def.Name+" has"))
 		}
 	}
+	return nil
 }

@@ -25,6 +25,13 @@ type memoryGuard struct {
 
 func newMemoryGuard() *memoryGuard { return &memoryGuard{lowest: membudget.Live()} }
 
+// collectIfLarge collects garbage if the deployment has added a quarter of the hard limit.
+func (g *memoryGuard) collectIfLarge() {
+	if membudget.Live()-g.lowest >= membudget.Hard()/4 {
+		runtime.GC()
+	}
+}
+
 // check collects garbage itself near the limit, because the runtime's collections can lag, or may not know of the limit.
 func (g *memoryGuard) check() error {
 	hard := membudget.Hard()

@@ -73,10 +73,13 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 // CheckMemory returns an error if the deployment must end because memory is running out. It can collect garbage.
 func (p *Plan) CheckMemory() error { return p.memory.check() }
 
+// ReclaimMemory frees what a large deployment no longer refers to. The runtime's own collection could come too late.
+func (p *Plan) ReclaimMemory() { p.memory.collectIfLarge() }
+
 // RunOthers runs the commands for other objects on the live queue manager, up to the first that fails.
 func (p *Plan) RunOthers(ctx context.Context, m *qmgr.Manager) {
 	for _, s := range p.others {
-		err := p.memory.check()
+		err := p.CheckMemory()
 		if err != nil {
 			p.addNote(true, s.note, err.Error())
 			return
@@ -132,7 +135,7 @@ func (t *tried) Wait(context.Context) *attr.Reply {
 func (p *planner) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
 	plan, t := p.plan, p.current
 	p.current = nil
-	err := plan.memory.check()
+	err := plan.CheckMemory()
 	if err != nil {
 		return err
 	}
