@@ -45,3 +45,27 @@ func TestStartOfAStoppingServiceIsNotIgnored(t *testing.T) {
 	r.OK("STOP SERVICE(S)")
 	r.Refuse("AMQ8737W", "START SERVICE(S) IGNSTATE(YES)")
 }
+
+// slowPorts calls duringStop while a listener is stopping.
+type slowPorts struct {
+	hosted.ListenerHost
+	duringStop func()
+}
+
+func (p *slowPorts) Stop(name string) error {
+	p.duringStop()
+	return p.ListenerHost.Stop(name)
+}
+
+func TestStartOfAStoppingListenerIsNotIgnored(t *testing.T) {
+	ports := &slowPorts{}
+	r := qmgrtest.NewRig(t, func(o *qmgr.Options) { ports.ListenerHost, o.Listeners = o.Listeners, ports })
+	var reply string
+	ports.duringStop = func() { reply = qmgrtest.ReplyText(r.Command("START LISTENER IGNSTATE(YES)")) }
+	r.OK("START LISTENER")
+	r.OK("START LISTENER IGNSTATE(YES)")
+	r.OK("STOP LISTENER")
+	if !strings.Contains(reply, "AMQ8730W") {
+		t.Errorf("START during the stop: got %q, want AMQ8730W", reply)
+	}
+}

@@ -1,7 +1,6 @@
 package channels_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -35,8 +34,6 @@ func TestStopCancelsTheStartOfAStoppingChannel(t *testing.T) {
 		p.reconnect()
 		p.a.WaitLog("AMQ9528")
 		time.Sleep(time.Minute)
-		if out, _ := p.a.TryMQSC(chstatus); !strings.Contains(out, "AMQ8420I") {
-			t.Errorf("the channel is active:\n%s", out)
-		}
+		refused(t, p.a, chstatus, "AMQ8420I")
 	})
 }
