@@ -46,7 +46,7 @@ var parts = []part{
 	{"new-topics", 1_000_000, (*trial).newTopics, []string{"nats", "mosquitto"}},
 	{"mqtt-qos0", 1_000_000, (*trial).mqttQoS0, []string{"nats", "mosquitto"}},
 	{"mqtt-qos1", 32_000, (*trial).mqttQoS1, []string{"nats"}},
-	{"mqtt-retained", 200_000, (*trial).mqttRetained, []string{withoutSyncs, "mosquitto"}},
+	{"mqtt-retained", 200_000, (*trial).mqttRetained, []string{"mosquitto"}},
 	{"mqtt-idle", 10_000, (*trial).mqttIdle, []string{withoutSyncs, "mosquitto"}},
 	{"npmclass-rate", 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
 	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence, withoutSyncs}},
