@@ -31,7 +31,7 @@ type Plan struct {
 	Defined map[string]bool          // the flows that the scripts define from the beginning
 	Stops   []string                 // the flows that the scripts stop, in order
 
-	others []step // the commands for other objects
+	others []*step // the commands for other objects; a slice of values would need megabytes at once to grow
 	id     auth.Identity
 	memory *memoryGuard
 }
@@ -71,6 +71,7 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 }
 
 // CheckMemory returns an error if the deployment must end because memory is running out. It can collect garbage.
+// After one error, every call returns that error.
 func (p *Plan) CheckMemory() error { return p.memory.check() }
 
 // ReclaimMemory frees what a large deployment no longer refers to. The runtime's own collection could come too late.
@@ -108,7 +109,12 @@ type tried struct {
 	storage []*attr.Command
 }
 
+// Submit checks memory itself, because mqsc.Run can submit hundreds of commands before it calls Command.
 func (p *planner) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	err := p.plan.CheckMemory()
+	if err != nil {
+		return &tried{Outcome: executor.Outcome{Reply: command.Interrupted(err)}, planner: p, command: c}
+	}
 	t := &tried{Outcome: p.Scratch.Try(ctx, c, p.plan.id), planner: p, command: c}
 	if c.Verb != "START" || c.Object != "FLOW" || t.Reply.Failed() {
 		return t
@@ -161,7 +167,7 @@ func (p *planner) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Synt
 		plan.follow(t, note)
 		plan.followEdits(t, p.file)
 	default:
-		plan.others = append(plan.others, step{note, c})
+		plan.others = append(plan.others, &step{note, c})
 	}
 	return nil
 }
@@ -195,7 +201,7 @@ func (p *Plan) follow(t *tried, note diff.Note) {
 		p.Changes[change.Key] = change.New
 	}
 	for _, define := range t.storage {
-		p.others = append(p.others, step{note, define})
+		p.others = append(p.others, &step{note, define})
 	}
 	switch c := t.command; c.Verb {
 	case "DEFINE":

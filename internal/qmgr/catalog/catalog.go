@@ -233,6 +233,9 @@ func (c *Catalog[O]) AppendMatching(list []O, class objdef.Class, prefix string)
 		}
 		return list
 	}
+	if prefix == "" { // growing step by step would leave several times the list as garbage
+		list = slices.Grow(list, len(c.byName[class]))
+	}
 	for name, o := range c.byName[class] {
 		if strings.HasPrefix(name, prefix) && o.entry().Def() != nil {
 			list = append(list, o)

@@ -3,7 +3,6 @@ package membudget
 import (
 	"context"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -42,8 +41,7 @@ func CollectFor(n int64) {
 	if n < Limit()/8 {
 		return
 	}
-	used := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	if metrics.Read(used); int64(used[0].Value.Uint64()-used[1].Value.Uint64())+2*n > Limit() {
+	if Retained()+2*n > Limit() {
 		debug.FreeOSMemory()
 	}
 }

@@ -46,6 +46,9 @@ func Live() int64 { return readMetric("/gc/heap/live:bytes") }
 // Allocated returns the bytes on the heap now, including garbage.
 func Allocated() int64 { return readMetric("/memory/classes/heap/objects:bytes") }
 
+// TotalAllocated returns the bytes that have been allocated on the heap since the process started.
+func TotalAllocated() int64 { return readMetric("/gc/heap/allocs:bytes") }
+
 func readMetric(name string) int64 {
 	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
@@ -41,6 +42,32 @@ func postDeployment(t *testing.T, node *testnet.Node, script string) string {
 	return string(text)
 }
 
+// kernelKiB is what a cgroup is charged besides the process's memory: page tables, stacks and sockets.
+const kernelKiB = 1024
+
+// deploy is postDeployment that watches the memory throughout, because the peak is over before the reply.
+func (l *leak) deploy(script string) string {
+	done, stopped, pid := make(chan struct{}), make(chan struct{}), l.node.Pid()
+	defer func() { close(done); <-stopped }()
+	go func() {
+		defer close(stopped)
+		for {
+			kib, err := anonymousKiB(pid)
+			if err != nil {
+				l.Error(err)
+				return
+			}
+			l.peak = max(l.peak, (kib+kernelKiB)>>10)
+			select {
+			case <-done:
+				return
+			case <-time.After(2 * time.Millisecond):
+			}
+		}
+	}()
+	return postDeployment(l.T, l.node, script)
+}
+
 func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	testtier.Long(t)
 	l := startLeak(t, cgroupVariable+"=%d")
@@ -52,6 +79,10 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	for i := range l.limit * 2000 {
 		fmt.Fprintf(&queues, "DEFINE QLOCAL(Q%d)\n", i)
 	}
+	var sources strings.Builder // compiling each leaves much garbage
+	for i := range l.limit * 1600 {
+		fmt.Fprintf(&sources, "DEFINE ESQL(E%d) SOURCE('CREATE FUNCTION f%[1]d() RETURNS INTEGER BEGIN RETURN 1; END;')\n", i)
+	}
 	var flows strings.Builder // their definitions fit, but not the compiled flows
 	for i := range l.limit * 120 {
 		fmt.Fprintf(&flows, "DEFINE FLOW(F%d)\nDEFINE FNODE(IN) FLOW(F%[1]d) NTYPE(MQINPUT) QNAME(IN)\n", i)
@@ -60,19 +91,21 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	for _, refused := range []struct{ script, want string }{
 		{comments(44), "the scripts do not fit"},
 		{queues.String(), "commands do not fit"},
-		{queues.String(), "commands do not fit"},                    // while the first one is still counted as in use
+		{queues.String(), "commands do not fit"}, // while the first one is still counted as in use
+		{sources.String(), "commands do not fit"},
 		{flows.String(), "E: the deployment's commands do not fit"}, // no script is named, because all have been read
 	} {
-		if reply := postDeployment(t, l.node, refused.script+copyingFlow); !strings.Contains(reply, refused.want) {
+		if reply := l.deploy(refused.script + copyingFlow); !strings.Contains(reply, refused.want) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
 		}
 		l.sample()
+		t.Logf("peak %d MiB after %.20q", l.peak, refused.script)
 	}
 	l.node.Diff("DEFINE QLOCAL(SMALL)")
 	if _, err := l.node.TryMQSC("DISPLAY QLOCAL(Q0)"); err == nil {
 		t.Error("a refused deployment has defined a queue")
 	}
-	t.Log(postDeployment(t, l.node, comments(42)+copyingFlow))
+	t.Log(l.deploy(comments(42) + copyingFlow))
 	l.node.Put("IN", "copied")
 	l.node.Get("OUT")
 	l.checkPeak(1)

@@ -73,13 +73,19 @@ func (l *leak) publish(topic func(int) string, count int, m *mq.Message, o mq.Pu
 func (l *leak) sample() {
 	l.node.Put("Q", "served")
 	l.node.Get("Q")
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", l.node.Pid()))
-	check(l.T, err)
-	_, rest, _ := strings.Cut(string(status), "RssAnon:")
-	var kib int
-	_, err = fmt.Sscan(rest, &kib)
+	kib, err := anonymousKiB(l.node.Pid())
 	check(l.T, err)
 	l.peak = max(l.peak, kib>>10)
+}
+
+func anonymousKiB(pid int) (kib int, err error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(status), "RssAnon:")
+	_, err = fmt.Sscan(rest, &kib)
+	return kib, err
 }
 
 func (l *leak) checkPeak(accepted int) {
