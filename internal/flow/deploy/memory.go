@@ -10,16 +10,18 @@ import (
 
 // Percentages of the hard memory limit.
 const (
-	maxData      = 85 // the live heap; the runtime, and the other programs of a machine, need the rest
-	dataStep     = 4  // the growth of the heap between two collections near maxData
-	maxResident  = 97 // the whole process, less reserve
-	residentStep = 2  // its growth between two collections near maxResident
-	minGrowth    = 6  // a deployment that has added less is not why memory is short
+	maxLive      = 85 // the runtime, and the other programs of a machine, need the rest
+	liveStep     = 4  // the growth of the heap between two collections near maxLive
+	liveShare    = 6  // a deployment that has added less is not why the heap has reached maxLive
+	maxResident  = 97 // reserve is subtracted from this
+	residentStep = 2  // the growth between two collections near maxResident
 )
 
+// Sizes in bytes.
 const (
 	reserve    = 3 << 20   // for the kernel, and for what is allocated between two readings
-	readingGap = 128 << 10 // bytes allocated; a reading of the resident memory costs as much as a small command
+	small      = 1 << 20   // a deployment that has added less is never refused, because it may be the remedy
+	readingGap = 256 << 10 // allocated between two readings, each of which costs as much as a small command
 )
 
 // memoryGuard ends a deployment before the system would kill the process. A command takes far more memory than its text.
@@ -27,11 +29,13 @@ const (
 // It watches both the live heap and the resident memory. The difference between them is fragmentation, stacks and the runtime's
 // own tables, and is not a fixed share.
 type memoryGuard struct {
-	lowest         int64 // reading of membudget.Live; the first one can include what has since become garbage
-	data, resident int64 // the readings after the guard's last collection
-	nextReading    int64 // in terms of membudget.TotalAllocated
-	refusal        error
+	lowest      int64 // reading of membudget.Live; the first one can include what has since become garbage
+	collected   usage // after the guard's last collection
+	nextReading int64 // in terms of membudget.TotalAllocated
+	refusal     error
 }
+
+type usage struct{ heap, resident int64 }
 
 func newMemoryGuard() *memoryGuard { return &memoryGuard{lowest: membudget.Live()} }
 
@@ -44,25 +48,33 @@ func (g *memoryGuard) collectIfLarge() {
 
 // check collects garbage itself near the limit, because the runtime's collections can lag, or may not know of the limit.
 func (g *memoryGuard) check() error {
-	allocated := membudget.TotalAllocated()
+	allocated, hard := membudget.TotalAllocated(), membudget.Hard()
 	if g.refusal != nil || allocated < g.nextReading {
 		return g.refusal
 	}
 	g.nextReading = allocated + readingGap
 	g.lowest = min(g.lowest, membudget.Live())
-	hard := membudget.Hard()
-	percent := hard / 100
-	dataLimit, residentLimit := maxData*percent, maxResident*percent-reserve
-	if membudget.Allocated() < max(dataLimit, g.data)+dataStep*percent &&
-		membudget.Resident() < max(residentLimit, g.resident)+residentStep*percent {
+	if !g.mustCollect(usage{membudget.Allocated(), membudget.Resident()}, hard) {
 		return nil
 	}
 	debug.FreeOSMemory()
-	g.data, g.resident = membudget.Live(), membudget.Resident()
-	if g.data < dataLimit && g.resident < residentLimit || g.data-g.lowest < minGrowth*percent {
-		return nil
+	g.collected = usage{membudget.Live(), membudget.Resident()}
+	if g.mustRefuse(hard) {
+		g.refusal = fmt.Errorf("the deployment's commands do not fit in the queue manager's memory limit of %d MiB; "+
+			"deploy fewer at a time, or give it more memory", hard>>20)
 	}
-	g.refusal = fmt.Errorf("the deployment's commands do not fit in the queue manager's memory limit of %d MiB; "+
-		"deploy fewer at a time, or give it more memory", hard>>20)
 	return g.refusal
+}
+
+func limitsFor(hard int64) usage { return usage{hard / 100 * maxLive, hard/100*maxResident - reserve} }
+
+func (g *memoryGuard) mustCollect(now usage, hard int64) bool {
+	limit, percent := limitsFor(hard), hard/100
+	return now.heap >= max(limit.heap, g.collected.heap)+liveStep*percent ||
+		now.resident >= max(limit.resident+residentStep*percent, g.collected.resident+small)
+}
+
+func (g *memoryGuard) mustRefuse(hard int64) bool {
+	limit, added := limitsFor(hard), g.collected.heap-g.lowest
+	return g.collected.heap >= limit.heap && added >= hard/100*liveShare || g.collected.resident >= limit.resident && added >= small
 }

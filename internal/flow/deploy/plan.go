@@ -112,7 +112,7 @@ type tried struct {
 // Submit checks memory itself, because mqsc.Run can submit hundreds of commands before it calls Command.
 func (p *planner) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
 	err := p.plan.CheckMemory()
-	if err != nil {
+	if err != nil { // Command ends the run with the same error, so nobody reads this reply
 		return &tried{Outcome: executor.Outcome{Reply: command.Interrupted(err)}, planner: p, command: c}
 	}
 	t := &tried{Outcome: p.Scratch.Try(ctx, c, p.plan.id), planner: p, command: c}

@@ -6,6 +6,9 @@ mqsc QM1 'DEFINE QLOCAL(Q)'
 qmgrd put QM1 Q --persistent=false <<<kept
 seq -f 'DEFINE QLOCAL(Q.%.0f)' 150000 >/tmp/queues.mqsc
 prints 'commands do not fit' qmgrd flow deploy QM1 /tmp/queues.mqsc
+# As with docker exec, the client can count against the same limit.
+procs=/sys/fs/cgroup$(property QM1 ControlGroup)/cgroup.procs
+prints 'commands do not fit' sh -c "echo 0 >'$procs' && exec qmgrd flow deploy QM1 /tmp/queues.mqsc"
 prints 'comparison does not fit' qmgrd diff QM1 /tmp/queues.mqsc
 prints kept qmgrd get QM1 Q
 unit_is QM1 "$running"

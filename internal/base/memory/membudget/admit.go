@@ -41,7 +41,7 @@ func CollectFor(n int64) {
 	if n < Limit()/8 {
 		return
 	}
-	if Retained()+2*n > Limit() {
+	if Held()+2*n > Limit() {
 		debug.FreeOSMemory()
 	}
 }

@@ -4,26 +4,34 @@ import (
 	"fmt"
 	"os"
 	"runtime/metrics"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget/hostlimit"
 )
 
-// Retained returns the bytes that the runtime has taken from the system and not returned.
-func Retained() int64 {
+var cgroup = sync.OnceValue(func() hostlimit.Cgroup { return hostlimit.OwnCgroup(os.DirFS("/")) })
+
+// Held returns the bytes that the runtime has taken from the system and not returned.
+func Held() int64 {
 	classes := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(classes)
 	return int64(classes[0].Value.Uint64() - classes[1].Value.Uint64())
 }
 
-// Resident returns the bytes that count against Hard and that the kernel cannot reclaim, which leaves out mapped files. Huge pages
-// can make that more than Retained. Without /proc, it returns Retained.
-func Resident() int64 {
+// Resident returns how much of Hard is in use, without mapped files. In a container or a unit that has a limit, it includes the
+// other processes there, such as a command that docker exec runs. It reads files, and so is much slower than Held.
+func Resident() int64 { return max(anonymous(), Hard()-cgroup().Room()) }
+
+// anonymous can be more than Held, because of huge pages. Without /proc, it returns Held.
+func anonymous() int64 {
 	statm, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
-		return Retained()
+		return Held()
 	}
 	var size, resident, shared int64 // in pages
 	_, err = fmt.Sscan(string(statm), &size, &resident, &shared)
 	if err != nil {
-		return Retained()
+		return Held()
 	}
 	return (resident - shared) * int64(os.Getpagesize())
 }

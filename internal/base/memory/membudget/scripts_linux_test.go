@@ -99,7 +99,7 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
 		}
 		l.sample()
-		t.Logf("peak %d MiB after %.20q", l.peak, refused.script)
+		t.Logf("after %.20q, the peak so far is %d MiB", refused.script, l.peak)
 	}
 	l.node.Diff("DEFINE QLOCAL(SMALL)")
 	if _, err := l.node.TryMQSC("DISPLAY QLOCAL(Q0)"); err == nil {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"runtime/metrics"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
@@ -81,7 +80,5 @@ func (o *Overview) add(s obs.Sample) {
 }
 
 func readMemory() Memory {
-	classes := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	metrics.Read(classes)
-	return Memory{Used: classes[0].Value.Uint64() - classes[1].Value.Uint64(), Budget: membudget.Limit(), Tight: membudget.Tight()}
+	return Memory{Used: uint64(membudget.Held()), Budget: membudget.Limit(), Tight: membudget.Tight()}
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 	"os"
 	"path"
-	"strconv"
 	"strings"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -55,10 +54,7 @@ func memoryHigh(root fs.FS) int64 {
 		dir := "sys/fs/cgroup"
 		for name := range strings.SplitSeq(group, "/") { // the first name is empty, and stands for the root
 			dir = path.Join(dir, name)
-			text, _ := fs.ReadFile(root, path.Join(dir, "memory.high"))
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 {
-				lowest = min(lowest, n)
-			}
+			lowest = min(lowest, readLimit(root, path.Join(dir, "memory.high")))
 		}
 	}
 	return lowest

@@ -65,3 +65,40 @@ func FuzzMemoryHigh(f *testing.F) {
 		}
 	})
 }
+
+func unitWith(cgroups, limit, stat string) fstest.MapFS {
+	return fstest.MapFS{
+		"proc/self/cgroup":                    {Data: []byte(cgroups)},
+		"sys/fs/cgroup/b.service/memory.max":  {Data: []byte(limit)},
+		"sys/fs/cgroup/b.service/memory.stat": {Data: []byte(stat)},
+	}
+}
+
+func TestRoomLeavesOutWhatCanBeEvicted(t *testing.T) {
+	const stat = "anon 600\nfile 350\nshmem 50\nanon_thp 200\nactive_anon 400\n"
+	for _, c := range []struct {
+		cgroups, limit string
+		want           int64
+	}{
+		{"0::/b.service\n", "1000\n", 350},
+		{"1:cpu:/\n0::/b.service\n", "500\n", 0},
+		{"0::/b.service\n", "max\n", None},
+		{"0::/not/mounted\n", "1000\n", None},
+		{"4:memory:/b.service\n", "1000\n", None},
+	} {
+		if got := OwnCgroup(unitWith(c.cgroups, c.limit, stat)).Room(); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func FuzzCgroupRoom(f *testing.F) {
+	f.Add("0::/b.service", "1000", "anon 9223372036854775807\nshmem 9223372036854775807")
+	f.Add("0::/../../../../..", "-1", "anon -5")
+	f.Fuzz(func(t *testing.T, cgroups, limit, stat string) {
+		c := OwnCgroup(unitWith(cgroups, limit, stat))
+		if got := c.Room(); got < 0 || got != None && got > c.limit {
+			t.Errorf("got %d", got)
+		}
+	})
+}
