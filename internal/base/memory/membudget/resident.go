@@ -1,7 +1,6 @@
 package membudget
 
 import (
-	"fmt"
 	"os"
 	"runtime/metrics"
 	"sync"
@@ -20,18 +19,10 @@ func Held() int64 {
 
 // Resident returns how much of Hard is in use, without mapped files. In a container or a unit that has a limit, it includes the
 // other processes there, such as a command that docker exec runs. It reads files, and so is much slower than Held.
-func Resident() int64 { return max(anonymous(), Hard()-cgroup().Room()) }
-
-// anonymous can be more than Held, because of huge pages. Without /proc, it returns Held.
-func anonymous() int64 {
-	statm, err := os.ReadFile("/proc/self/statm")
+func Resident() int64 {
+	own, err := hostlimit.Anonymous(os.DirFS("/")) // huge pages can make that more than Held
 	if err != nil {
-		return Held()
+		own = Held() // the system has no /proc
 	}
-	var size, resident, shared int64 // in pages
-	_, err = fmt.Sscan(string(statm), &size, &resident, &shared)
-	if err != nil {
-		return Held()
-	}
-	return (resident - shared) * int64(os.Getpagesize())
+	return max(own, Hard()-cgroup().Room())
 }

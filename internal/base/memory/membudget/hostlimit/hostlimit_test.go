@@ -1,6 +1,7 @@
 package hostlimit
 
 import (
+	"os"
 	"testing"
 	"testing/fstest"
 )
@@ -101,4 +102,14 @@ func FuzzCgroupRoom(f *testing.F) {
 			t.Errorf("got %d", got)
 		}
 	})
+}
+
+func TestAnonymousLeavesOutMappedFiles(t *testing.T) {
+	got, err := Anonymous(fstest.MapFS{"proc/self/statm": {Data: []byte("9000 700 200 50 0 800 0\n")}})
+	if err != nil || got != 500*int64(os.Getpagesize()) {
+		t.Errorf("got %d, %v", got, err)
+	}
+	if _, err := Anonymous(fstest.MapFS{}); err == nil {
+		t.Error("no error without /proc")
+	}
 }
