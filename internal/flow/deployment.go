@@ -41,10 +41,16 @@ type deployment struct {
 }
 
 // Deploy applies scripts to the flows. If it returns an error or a report that has Failed, the old flows run on.
-func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Request) (_ *deploy.Report, err error) {
+func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Request) (*deploy.Report, error) {
 	if e.opt.Forbidden != nil {
 		return nil, e.opt.Forbidden
 	}
+	release := deploy.ReleaseAfterwards()
+	defer release()
+	return e.runDeployment(ctx, id, request)
+}
+
+func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request deploy.Request) (_ *deploy.Report, err error) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	d := &deployment{live: e, scratch: e.newScratch(), force: request.Force, before: e.activeFlows()}

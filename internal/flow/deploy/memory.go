@@ -46,6 +46,18 @@ func (g *memoryGuard) collectIfLarge() {
 	}
 }
 
+// ReleaseAfterwards returns a function for the end of a deployment, which returns the garbage of a large one to the system.
+// Until then, another process of the same cgroup would have no room to start.
+func ReleaseAfterwards() (release func()) {
+	before := membudget.TotalAllocated()
+	return func() {
+		hard := membudget.Hard()
+		if membudget.TotalAllocated()-before >= hard/4 && membudget.Held() >= hard/2 {
+			debug.FreeOSMemory()
+		}
+	}
+}
+
 // check collects garbage itself near the limit, because the runtime's collections can lag, or may not know of the limit.
 func (g *memoryGuard) check() error {
 	allocated, hard := membudget.TotalAllocated(), membudget.Hard()

@@ -98,6 +98,11 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 		if reply := l.deploy(refused.script + copyingFlow); !strings.Contains(reply, refused.want) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
 		}
+		kib, err := anonymousKiB(l.node.Pid())
+		check(t, err)
+		if kib>>10 > l.limit*2/3 {
+			t.Errorf("after a refusal the process still has %d of %d MiB", kib>>10, l.limit)
+		}
 		l.sample()
 		t.Logf("after %.20q, the peak so far is %d MiB", refused.script, l.peak)
 	}
