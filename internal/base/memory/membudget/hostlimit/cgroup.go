@@ -7,6 +7,8 @@ import (
 	"strings"
 )
 
+const mountPoint = "sys/fs/cgroup"
+
 // Cgroup is a version 2 cgroup with a memory limit of its own, such as a container or a systemd unit. The zero value has no limit.
 type Cgroup struct {
 	root  fs.FS
@@ -16,15 +18,24 @@ type Cgroup struct {
 
 // OwnCgroup returns the cgroup of this process. root is the root of the file system.
 func OwnCgroup(root fs.FS) Cgroup {
-	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup") // without cgroups there is no limit
+	group, found := version2Group(root)
+	if !found {
+		return Cgroup{}
+	}
+	dir := path.Join(mountPoint, group)
+	return Cgroup{root, dir, readLimit(root, path.Join(dir, "memory.max"))}
+}
+
+// version2Group returns the path of this process's cgroup below mountPoint.
+func version2Group(root fs.FS) (group string, found bool) {
+	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup") // without that file there are no cgroups
 	for line := range strings.Lines(string(cgroups)) {
-		group, isVersion2 := strings.CutPrefix(strings.TrimSpace(line), "0::")
-		if isVersion2 {
-			dir := path.Join("sys/fs/cgroup", group)
-			return Cgroup{root, dir, readLimit(root, path.Join(dir, "memory.max"))}
+		group, found = strings.CutPrefix(strings.TrimSpace(line), "0::")
+		if found {
+			return group, true
 		}
 	}
-	return Cgroup{}
+	return "", false
 }
 
 // Room returns the limit less the memory of all its processes and of its tmpfs files, or None. Other files can be evicted.

@@ -44,18 +44,14 @@ func limitFrom(read func() (uint64, error)) int64 {
 // memoryHigh returns the lowest memory.high (systemd's MemoryHigh) of this process's cgroup and its ancestors. Above it, the
 // kernel slows the process almost to a halt.
 func memoryHigh(root fs.FS) int64 {
-	lowest := int64(None)
-	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup") // without cgroups there is no such limit
-	for line := range strings.Lines(string(cgroups)) {
-		group, isVersion2 := strings.CutPrefix(strings.TrimSpace(line), "0::")
-		if !isVersion2 {
-			continue
-		}
-		dir := "sys/fs/cgroup"
-		for name := range strings.SplitSeq(group, "/") { // the first name is empty, and stands for the root
-			dir = path.Join(dir, name)
-			lowest = min(lowest, readLimit(root, path.Join(dir, "memory.high")))
-		}
+	group, found := version2Group(root)
+	if !found {
+		return None
+	}
+	lowest, dir := int64(None), mountPoint
+	for name := range strings.SplitSeq(group, "/") { // the first name is empty, and stands for the root
+		dir = path.Join(dir, name)
+		lowest = min(lowest, readLimit(root, path.Join(dir, "memory.high")))
 	}
 	return lowest
 }

@@ -113,3 +113,15 @@ func TestAnonymousLeavesOutMappedFiles(t *testing.T) {
 		t.Error("no error without /proc")
 	}
 }
+
+func FuzzAnonymous(f *testing.F) {
+	f.Add("9000 700 200 50 0 800 0")
+	f.Add("1 200 700")
+	f.Add("1 9223372036854775807 0")
+	f.Fuzz(func(t *testing.T, statm string) {
+		got, err := Anonymous(fstest.MapFS{"proc/self/statm": {Data: []byte(statm)}})
+		if got < 0 || err != nil && got != 0 {
+			t.Errorf("got %d, %v", got, err)
+		}
+	})
+}

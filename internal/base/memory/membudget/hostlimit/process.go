@@ -12,7 +12,11 @@ func Anonymous(root fs.FS) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	var size, resident, shared int64 // in pages
+	var size, resident, shared uint64 // in pages
 	_, err = fmt.Sscan(string(statm), &size, &resident, &shared)
-	return (resident - shared) * int64(os.Getpagesize()), err
+	if err != nil {
+		return 0, err
+	}
+	pages, pageSize := resident-min(shared, resident), uint64(os.Getpagesize())
+	return int64(min(pages, None/pageSize) * pageSize), nil
 }
