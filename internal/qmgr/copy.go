@@ -1,8 +1,11 @@
 package qmgr
 
 import (
+	"time"
+
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -10,8 +13,8 @@ import (
 // messages. It stores nothing and has no effect outside itself. The caller must stop it.
 func (m *Manager) Copy(definitions map[Key]*Def, components ...Component) (*Manager, error) {
 	o := &m.opt
-	other, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: forgetfulStore{store.OpenMem()}, Clock: o.Clock, Log: new(zerolog.Nop()), User: o.User,
-		Group: o.Group, Version: o.Version, Components: components})
+	other, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: forgetfulStore{store.OpenMem()}, Clock: timerlessClock{o.Clock},
+		Log: new(zerolog.Nop()), User: o.User, Group: o.Group, Version: o.Version, Components: components})
 	if err != nil {
 		return nil, err
 	}
@@ -23,3 +26,14 @@ func (m *Manager) Copy(definitions map[Key]*Def, components ...Component) (*Mana
 type forgetfulStore struct{ store.Store }
 
 func (s forgetfulStore) Submit(*store.Tx) store.Ticket { return s.Store.Submit(&store.Tx{}) }
+
+// timerlessClock never calls a function. A copy needs no timers, and the runtime can keep a stopped one until it is due, which
+// would keep the whole copy in memory.
+type timerlessClock struct{ clock.Clock }
+
+func (timerlessClock) AfterFunc(time.Duration, func()) clock.Timer { return idleTimer{} }
+
+type idleTimer struct{}
+
+func (idleTimer) Stop() bool               { return true }
+func (idleTimer) Reset(time.Duration) bool { return true }

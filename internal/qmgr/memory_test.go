@@ -5,8 +5,12 @@ import (
 	goruntime "runtime"
 	"runtime/debug"
 	"testing"
+	"time"
 	"weak"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
@@ -116,4 +120,30 @@ func TestStatisticsKeepNoDeletedQueue(t *testing.T) {
 	if low, high := watched.DepthRange(); watched.Name() != name || watched.Origin().Type != "TEMPDYN" || low != 0 || high != 1 {
 		t.Errorf("the statistics have queue %s with depths %d to %d", watched.Name(), low, high)
 	}
+}
+
+// The runtime keeps what a stopped timer refers to.
+func TestACopySetsNoTimer(t *testing.T) {
+	clk := &timerCounter{Clock: clock.Real()}
+	m, err := newManager(Options{Name: "QM1", Store: store.OpenMem(), Clock: clk, Log: new(zerolog.Nop())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	other, err := m.Copy(newObjRig(t).m.Catalog().Definitions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := other.Stop(bg, store.Immediate); err != nil || clk.timers != 0 {
+		t.Errorf("got %d timers and error %v", clk.timers, err)
+	}
+}
+
+type timerCounter struct {
+	clock.Clock
+	timers int
+}
+
+func (c *timerCounter) AfterFunc(d time.Duration, f func()) clock.Timer {
+	c.timers++
+	return c.Clock.AfterFunc(d, f)
 }
