@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/memory/memguard"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -45,14 +46,15 @@ func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Re
 	if e.opt.Forbidden != nil {
 		return nil, e.opt.Forbidden
 	}
-	release := deploy.ReleaseAfterwards()
-	defer release()
-	return e.runDeployment(ctx, id, request)
-}
-
-func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request deploy.Request) (_ *deploy.Report, err error) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
+	memory := memguard.NewMark()
+	defer memory.ReleaseIfLarge()
+	return e.runDeployment(ctx, id, request, memory)
+}
+
+func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request deploy.Request,
+	memory memguard.Mark) (_ *deploy.Report, err error) {
 	d := &deployment{live: e, scratch: e.newScratch(), force: request.Force, before: e.activeFlows()}
 	defer func() {
 		for _, p := range d.starting {
@@ -65,7 +67,7 @@ func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request de
 		return nil, err
 	}
 	d.scratch, d.stopped = nil, nil // only the checks use them, and storing the definitions needs their memory
-	d.ReclaimMemory()
+	memory.ReleaseIfLarge()
 	if !d.Failed() {
 		d.RunOthers(ctx, e.qm)
 	}
@@ -75,7 +77,7 @@ func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request de
 	if !d.Failed() {
 		err = d.switchOver(context.WithoutCancel(ctx), id)
 	}
-	return &d.Report, err
+	return new(d.Report), err // a copy, so that the plan can be freed
 }
 
 // check plans the deployment and compiles its flows. It changes nothing.

@@ -12,10 +12,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/memguard"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
@@ -62,7 +64,7 @@ func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Scrip
 	if err := s.takeTurn(ctx); err != nil {
 		return nil, err
 	}
-	defer func() { <-s.turn }()
+	defer s.endTurn(memguard.NewMark())
 	header := headerOf(scripts)
 	ownExport := header.QueueManager == s.manager.Name()
 	var expected *trial
@@ -102,9 +104,15 @@ func (s *Service) takeTurn(ctx context.Context) error {
 	}
 }
 
+func (s *Service) endTurn(memory memguard.Mark) {
+	memory.ReleaseIfLarge()
+	<-s.turn
+}
+
 func (s *Service) newTrial(scratch *executor.Scratch, id auth.Identity) *trial {
 	scratch.PartSize = s.PartSize
-	return &trial{service: s, scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
+	return &trial{service: s, scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{},
+		memory: newMemoryGuard()}
 }
 
 // run tries the scripts, and then frees the scratch.
@@ -136,6 +144,7 @@ type trial struct {
 	report  *Report
 	objects map[objectKey]*history
 	order   []*history // by first change
+	memory  *memguard.Guard
 
 	ownExport bool // the scripts begin with an export of this queue manager
 }
@@ -147,7 +156,12 @@ type pending struct {
 	executor.Outcome
 }
 
+// Submit checks memory itself, because mqsc.Run can submit hundreds of commands before it calls Command.
 func (t *trial) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	err := t.memory.Check()
+	if err != nil { // Command ends the run with the same error, so nobody reads this reply
+		return &pending{t, c, executor.Outcome{Reply: command.Interrupted(err)}}
+	}
 	return &pending{t, c, t.scratch.Try(ctx, c, t.id)}
 }
 
@@ -158,6 +172,10 @@ func (p *pending) Wait(context.Context) *attr.Reply {
 
 // Command files the outcome of a command. mqsc.Run calls it directly after that command's Wait.
 func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
+	err := t.memory.Check()
+	if err != nil {
+		return err
+	}
 	r := t.report
 	r.Commands++
 	if r.Commands%commandsPerCheck == 0 {

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/memguard"
 )
 
 const (
@@ -25,6 +26,12 @@ func (s *Service) checkMemory(more int64) error {
 			"raise the budget, or compare with a restored backup", limit>>20)
 	}
 	return nil
+}
+
+// newMemoryGuard covers what the budget does not: other processes of the cgroup, and a budget above the hard limit.
+func newMemoryGuard() *memguard.Guard {
+	return memguard.New(fmt.Errorf("the comparison does not fit in the queue manager's memory limit of %d MiB; "+
+		"give it more memory, or compare with a restored backup", membudget.Hard()>>20))
 }
 
 func (s *Service) checkMemoryForCopy() error {

@@ -12,6 +12,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/memguard"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -33,7 +35,7 @@ type Plan struct {
 
 	others []*step // the commands for other objects; a slice of values would need megabytes at once to grow
 	id     auth.Identity
-	memory *memoryGuard
+	memory *memguard.Guard
 }
 
 type step struct {
@@ -72,10 +74,12 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 
 // CheckMemory returns an error if the deployment must end because memory is running out. It can collect garbage.
 // After one error, every call returns that error.
-func (p *Plan) CheckMemory() error { return p.memory.check() }
+func (p *Plan) CheckMemory() error { return p.memory.Check() }
 
-// ReclaimMemory frees what a large deployment no longer refers to. The runtime's own collection could come too late.
-func (p *Plan) ReclaimMemory() { p.memory.collectIfLarge() }
+func newMemoryGuard() *memguard.Guard {
+	return memguard.New(fmt.Errorf("the deployment's commands do not fit in the queue manager's memory limit of %d MiB; "+
+		"deploy fewer at a time, or give it more memory", membudget.Hard()>>20))
+}
 
 // RunOthers runs the commands for other objects on the live queue manager, up to the first that fails.
 func (p *Plan) RunOthers(ctx context.Context, m *qmgr.Manager) {

@@ -10,5 +10,6 @@ prints 'commands do not fit' qmgrd flow deploy QM1 /tmp/queues.mqsc
 procs=/sys/fs/cgroup$(property QM1 ControlGroup)/cgroup.procs
 prints 'commands do not fit' sh -c "echo 0 >'$procs' && exec qmgrd flow deploy QM1 /tmp/queues.mqsc"
 prints 'comparison does not fit' qmgrd diff QM1 /tmp/queues.mqsc
+prints 'comparison does not fit' sh -c "echo 0 >'$procs' && exec qmgrd diff QM1 /tmp/queues.mqsc"
 prints kept qmgrd get QM1 Q
 unit_is QM1 "$running"

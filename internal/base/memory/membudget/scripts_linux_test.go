@@ -27,11 +27,15 @@ DEFINE FWIRE(F) FROM(IN) FTERM(OUT) TO(OUT) TTERM(IN)
 START FLOW(F)
 `
 
-// postDeployment returns the body of the reply.
 func postDeployment(t *testing.T, node *testnet.Node, script string) string {
-	body, err := json.Marshal(deploy.Request{Scripts: []diff.Script{{Name: "script", Text: []byte(script)}}})
+	return post(t, node, api.DeployPath, deploy.Request{Scripts: []diff.Script{{Name: "script", Text: []byte(script)}}})
+}
+
+// post returns the body of the reply.
+func post(t *testing.T, node *testnet.Node, path string, content any) string {
+	body, err := json.Marshal(content)
 	check(t, err)
-	request, err := http.NewRequest(http.MethodPost, "http://localhost"+api.DeployPath, bytes.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, "http://localhost"+path, bytes.NewReader(body))
 	check(t, err)
 	request.Header.Set("ibm-mq-rest-csrf-token", "x")
 	reply, err := node.HTTP().Do(request)
@@ -68,6 +72,15 @@ func (l *leak) deploy(script string) string {
 	return postDeployment(l.T, l.node, script)
 }
 
+// checkReturned fails if a refused request has left its memory with the process.
+func (l *leak) checkReturned() {
+	kib, err := anonymousKiB(l.node.Pid())
+	check(l.T, err)
+	if kib>>10 > l.limit/2 {
+		l.Errorf("after a refusal the process still has %d of %d MiB", kib>>10, l.limit)
+	}
+}
+
 func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	testtier.Long(t)
 	l := startLeak(t, cgroupVariable+"=%d")
@@ -98,14 +111,15 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 		if reply := l.deploy(refused.script + copyingFlow); !strings.Contains(reply, refused.want) {
 			t.Fatalf("got %.300s, want %q", reply, refused.want)
 		}
-		kib, err := anonymousKiB(l.node.Pid())
-		check(t, err)
-		if kib>>10 > l.limit*2/3 {
-			t.Errorf("after a refusal the process still has %d of %d MiB", kib>>10, l.limit)
-		}
+		l.checkReturned()
 		l.sample()
 		t.Logf("after %.20q, the peak so far is %d MiB", refused.script, l.peak)
 	}
+	reply := post(t, l.node, api.DiffPath, []diff.Script{{Name: "script", Text: []byte(queues.String())}})
+	if !strings.Contains(reply, "the comparison does not fit") {
+		t.Fatalf("got %.300s", reply)
+	}
+	l.checkReturned()
 	l.node.Diff("DEFINE QLOCAL(SMALL)")
 	if _, err := l.node.TryMQSC("DISPLAY QLOCAL(Q0)"); err == nil {
 		t.Error("a refused deployment has defined a queue")
