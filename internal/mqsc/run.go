@@ -91,7 +91,11 @@ func Run(ctx context.Context, in io.Reader, out io.Writer, ex Executor, o RunOpt
 		}
 		if err != nil {
 			// What was submitted runs; its replies belong into the report.
-			return r.res, errors.Join(err, r.sync())
+			syncErr := r.sync()
+			if errors.Is(err, syncErr) { // the reader calls sync too
+				syncErr = nil
+			}
+			return r.res, errors.Join(err, syncErr)
 		}
 		if err := r.line(&line); err != nil {
 			return r.res, err

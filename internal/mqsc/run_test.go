@@ -304,3 +304,15 @@ func TestJSONControlCharacters(t *testing.T) {
 		t.Errorf("a text: %v", serr)
 	}
 }
+
+func TestAWatcherErrorIsReportedOnce(t *testing.T) {
+	refusal := errors.New("no memory")
+	refuse := func(*Source, *attr.Reply, *SyntaxError) error { return refusal }
+	for _, count := range []int{1, 2, 1000} {
+		script := strings.Repeat("DEFINE QLOCAL(Q)"+strings.Repeat(" ", 1000)+"\n", count)
+		_, err := Run(context.Background(), strings.NewReader(script), io.Discard, &recorder{}, RunOptions{Each: watcher(refuse)})
+		if err == nil || err.Error() != refusal.Error() {
+			t.Errorf("%d commands: got %q", count, err)
+		}
+	}
+}
