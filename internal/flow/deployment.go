@@ -49,7 +49,7 @@ func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Re
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	memory := memguard.NewMark()
-	defer memory.ReleaseIfLarge()
+	defer memory.ReleaseIfLarge() // under the lock, so that the next deployment has that memory
 	return e.runDeployment(ctx, id, request, memory)
 }
 
@@ -77,7 +77,7 @@ func (e *Engine) runDeployment(ctx context.Context, id auth.Identity, request de
 	if !d.Failed() {
 		err = d.switchOver(context.WithoutCancel(ctx), id)
 	}
-	return new(d.Report), err // a copy, so that the plan can be freed
+	return new(d.Report), err // copies the report, so that the plan can be freed
 }
 
 // check plans the deployment and compiles its flows. It changes nothing.

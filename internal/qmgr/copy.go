@@ -10,7 +10,7 @@ import (
 )
 
 // Copy opens a queue manager that has the name, directory and user of this one, the given definitions and no
-// messages. It stores nothing and has no effect outside itself. The caller must stop it.
+// messages. It stores nothing, runs no periodic work and has no effect outside itself. The caller must stop it.
 func (m *Manager) Copy(definitions map[Key]*Def, components ...Component) (*Manager, error) {
 	o := &m.opt
 	other, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: forgetfulStore{store.OpenMem()}, Clock: timerlessClock{o.Clock},
@@ -27,7 +27,7 @@ type forgetfulStore struct{ store.Store }
 
 func (s forgetfulStore) Submit(*store.Tx) store.Ticket { return s.Store.Submit(&store.Tx{}) }
 
-// timerlessClock never calls a function. A copy needs no timers, and the runtime can keep a stopped one until it is due, which
+// timerlessClock ignores AfterFunc. A copy needs no timers, and the runtime can keep a stopped one until it is due, which
 // would keep the whole copy in memory.
 type timerlessClock struct{ clock.Clock }
 

@@ -129,3 +129,19 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	l.node.Get("OUT")
 	l.checkPeak(1)
 }
+
+func TestAComparisonHeedsTheHardLimitBelowItsBudget(t *testing.T) {
+	testtier.Long(t)
+	t.Setenv("GOMEMLIMIT", "2GiB")
+	l := startLeak(t, cgroupVariable+"=%d")
+	var script strings.Builder
+	for i := range l.limit * 2000 {
+		fmt.Fprintf(&script, "DEFINE QLOCAL(Q%d)\n", i)
+	}
+	reply := post(t, l.node, api.DiffPath, []diff.Script{{Name: "script", Text: []byte(script.String())}})
+	if !strings.Contains(reply, "the comparison does not fit in the queue manager's memory limit") {
+		t.Fatalf("got %.300s", reply)
+	}
+	l.checkReturned()
+	l.sample()
+}

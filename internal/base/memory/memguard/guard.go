@@ -19,7 +19,7 @@ const (
 // Sizes in bytes.
 const (
 	reserve    = 3 << 20   // for the kernel, and for what is allocated between two readings
-	small      = 1 << 20   // a request that has added less is never refused, because it may be the remedy
+	small      = 1 << 20   // a request that has added less forces no release, and is never refused, because it may be the remedy
 	readingGap = 256 << 10 // allocated between two readings, each of which costs as much as a small command
 )
 

@@ -12,8 +12,8 @@ type Mark struct{ held int64 }
 // NewMark reads the memory that the process holds now.
 func NewMark() Mark { return Mark{membudget.Held()} }
 
-// ReleaseIfLarge returns garbage to the system if the process has since taken a quarter of the room that it had. The
-// runtime's own collection could come too late for the request's next step, or for another process of the same cgroup.
+// ReleaseIfLarge returns garbage to the system if the process has grown by a quarter of the memory that was free at the mark, and by
+// at least small. The runtime's own collection could come too late for the request's next step, or for another process of the cgroup.
 func (m Mark) ReleaseIfLarge() {
 	if m.isLarge(membudget.Held(), membudget.Hard()) {
 		debug.FreeOSMemory()
