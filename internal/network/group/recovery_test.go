@@ -169,7 +169,8 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
+	withoutDirect := testnet.PartnersBetween(testnet.SecondRelease, testnet.SeventhRelease)
+	for _, release := range slices.Concat(withoutDirect, testnet.PartnersSince(testnet.EighthRelease)) {
 		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
 	}
 }
@@ -179,6 +180,10 @@ func upgradeGroup(t *testing.T, release string) {
 	members[0].share("KEPT", "")
 	members[0].share("PASSED", "")
 	defineTraffic(members...)
+	hasDirect, initialMode := testnet.IsSince(testnet.EighthRelease, release), direct.Off
+	if hasDirect {
+		initialMode = direct.Persistent
+	}
 	var kept []string
 	for step, upgraded := range members {
 		for i, m := range members {
@@ -198,16 +203,18 @@ func upgradeGroup(t *testing.T, release string) {
 		if step == 0 {
 			mode, err := node.Direct(t.Context(), upgraded.config, "")
 			check(t, err)
-			equal(t, mode, direct.Off)
+			equal(t, mode, initialMode)
 			_, err = node.Direct(t.Context(), upgraded.config, direct.All)
 			check(t, err)
 		}
-		if step < len(members)-1 { // the mode takes effect with the last upgrade
+		if hasDirect {
+			upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ALL)")
+		} else if step < len(members)-1 { // the mode takes effect with the last upgrade
 			upgraded.WaitFor("DISPLAY GROUP", "DIRECT(OFF)")
 		}
 	}
 	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
-	if release == testnet.PreviousRelease {
+	if testnet.IsSince(testnet.SeventhRelease, release) {
 		goBack(t, members, release)
 	}
 	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")

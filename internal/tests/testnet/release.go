@@ -22,10 +22,11 @@ const (
 	FifthRelease   = "e7b11de1" // 0.5.0: shared bodies and recovery groups
 	SixthRelease   = "3809e7bf" // 0.6.0: patched headers
 	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
+	EighthRelease  = "b7cf5e68" // 0.8.0: MQTT sessions and direct delivery
 )
 
 // Releases lists the commit of every release, oldest first. The compatibility tests range over it.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
 
 // PreviousRelease is the latest release.
 var PreviousRelease = Releases[len(Releases)-1]
@@ -122,6 +123,9 @@ func run(t testing.TB, dir, program string, args ...string) string {
 	}
 	return strings.TrimSpace(out.String())
 }
+
+// Ends are the ways in which a queue manager can end before an upgrade.
+var Ends = map[string]func(*Node){"stopped": (*Node).Stop, "killed": (*Node).Kill}
 
 // Upgrade stops a node that has Options.Release, if it is running, and starts the current code on its data.
 func (n *Node) Upgrade() {

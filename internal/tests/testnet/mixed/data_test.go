@@ -71,14 +71,19 @@ func TestLinkedDirectoryAndKeyDataOfEachRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, release := range testnet.ReleasesSince(testnet.SeventhRelease) {
-		t.Run(release, func(t *testing.T) {
-			cmd := exec.Command(script, testnet.Released(t, release), current)
-			cmd.Dir = t.TempDir()
-			defer testnet.KillAll(filepath.Join(cmd.Dir, "volume"))
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
-		})
+		for how := range testnet.Ends {
+			t.Run(release+" "+how, func(t *testing.T) {
+				cmd := exec.Command(script, testnet.Released(t, release), current, how)
+				if testnet.IsSince(testnet.EighthRelease, release) {
+					cmd.Args = append(cmd.Args, "suffix")
+				}
+				cmd.Dir = t.TempDir()
+				defer testnet.KillAll(filepath.Join(cmd.Dir, "volume"))
+				if out, err := cmd.CombinedOutput(); err != nil {
+					t.Fatalf("%v\n%s", err, out)
+				}
+			})
+		}
 	}
 }
 
@@ -99,7 +104,7 @@ func TestSavedHighMessagesPassBetweenReleases(t *testing.T) {
 func TestReplicatedDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)
 	for _, release := range testnet.ReleasesSince(testnet.ThirdRelease) {
-		for how, end := range map[string]func(*node){"stopped": (*node).Stop, "killed": (*node).Kill} {
+		for how, end := range testnet.Ends {
 			t.Run(release+" "+how, func(t *testing.T) {
 				t.Parallel()
 				openReplicated(t, release, end)

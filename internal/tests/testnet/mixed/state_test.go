@@ -13,7 +13,7 @@ import (
 // eachEnd runs a test for each release since first, and for each way in which its queue managers can end before the upgrade.
 func eachEnd(t *testing.T, first string, test func(t *testing.T, o testnet.Options, end func(*node))) {
 	for _, release := range testnet.ReleasesSince(first) {
-		for how, end := range map[string]func(*node){"stopped": (*node).Stop, "killed": (*node).Kill} {
+		for how, end := range testnet.Ends {
 			t.Run(release+" "+how, func(t *testing.T) {
 				t.Parallel()
 				test(t, testnet.Options{Release: release}, end)

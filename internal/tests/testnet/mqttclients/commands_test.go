@@ -18,10 +18,10 @@ SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHAD
 
 const defineChannel = "DEFINE CHANNEL(MQTT) CHLTYPE(MQTT) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('device') REPLACE"
 
-// This test is not parallel, because another process must not inherit its sockets.
+// 0.7.0 only stored MQTT channels. This test is not parallel, because another process must not inherit its sockets.
 func TestAnUpgradeOpensNoPort(t *testing.T) {
 	testtier.Long(t)
-	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Release: testnet.PreviousRelease}), t: t, addr: testnet.FreeAddr(t), version: 4}
+	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Release: testnet.SeventhRelease}), t: t, addr: testnet.FreeAddr(t), version: 4}
 	s.MQSC(service+defineChannel, portOf(s.addr))
 	s.Upgrade()
 	contains(t, s.MQSC("DISPLAY SVSTATUS(SYSTEM.MQXR.SERVICE)"), "STATUS(RUNNING)")

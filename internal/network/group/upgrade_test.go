@@ -1,0 +1,74 @@
+package group_test
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// All members are down at once, so the current code has only what the release has stored.
+func TestGroupDataOfEachRelease(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, release := range testnet.ReleasesSince(testnet.EighthRelease) {
+		for how, end := range testnet.Ends {
+			for _, mode := range []direct.Mode{direct.Off, direct.Persistent, direct.All} {
+				t.Run(release+" "+how+" "+string(mode), func(t *testing.T) { openGroup(t, release, mode, end) })
+			}
+		}
+	}
+}
+
+func openGroup(t *testing.T, release string, mode direct.Mode, end func(*testnet.Node)) {
+	members := startGroup(t, 2, node.Config{}, testnet.Options{Release: release})
+	from, to := members[0], members[1]
+	defineTraffic(members...)
+	setDirect(t, mode, members...)
+	from.share("KEPT", "")
+	from.Put("KEPT", numbered(3)...)
+	if mode != direct.Off {
+		from.awaitLink(t, to)
+	}
+
+	// The target ends while messages are on their way. The later ones wait for it in etcd.
+	route, sender := newLedger(), from.open(t, "NEXT", mq.Output)
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	underWay := make(chan struct{})
+	sending.Go(func() {
+		for i := range 40 {
+			_ = route.send(sender, 1) // the ledger has the outcome
+			if i == 10 {
+				close(underWay)
+			}
+		}
+	})
+	<-underWay
+	end(to.Node)
+	sending.Wait()
+	check(t, route.send(sender, 1))
+	end(from.Node)
+
+	from.Upgrade()
+	to.Upgrade()
+	waitJoined(t, members...)
+	for _, m := range members {
+		m.WaitFor("DISPLAY GROUP", "DIRECT("+strings.ToUpper(string(mode))+")")
+	}
+	check(t, route.send(from.open(t, "NEXT", mq.Output), 1))
+	from.WaitDepth(sharedXmitQ, 0)
+	arrived := drainAll("INBOX", to)
+	check(t, route.check(arrived))
+	equal(t, slices.IsSorted(arrived), true)
+	wantTexts(t, to.Drain("KEPT"), numbered(3)...)
+	if mode != direct.Off {
+		from.awaitLink(t, to)
+	}
+}
