@@ -23,8 +23,9 @@ type DB struct {
 	foreign        bool        // another tool wrote it
 }
 
-// Create writes a new database, which fill may add entries to, and on request its stash file.
-func Create(name, password string, stash bool, fill func(*DB) error) error {
+// Create writes a new database, which fill may add entries to, and on request its stash file. It calls moved if it renames what
+// is left of a removed database.
+func Create(name, password string, stash bool, fill func(*DB) error, moved func(old, kept string)) error {
 	if password == "" {
 		return errors.New("a new key database needs a password")
 	}
@@ -33,12 +34,20 @@ func Create(name, password string, stash bool, fill func(*DB) error) error {
 		return err
 	}
 	defer lock.Close()
-	if _, err := os.Stat(name); err == nil {
+	left, removed := findTwins(name, twins.isRemoved)
+	if _, err := os.Stat(name); err == nil && !removed {
 		return fmt.Errorf("%s already exists; remove it first", name)
 	}
 	db := &DB{name: name, password: password}
 	if err := fill(db); err != nil {
 		return err
+	}
+	if removed {
+		kept, err := left.setAside()
+		if err != nil {
+			return err
+		}
+		moved(left.suffixed, kept)
 	}
 	if stash {
 		if err := db.Stash(); err != nil {
@@ -146,7 +155,7 @@ func (db *DB) save() error {
 	if err != nil {
 		return err
 	}
-	return writeFile(db.name, data, 0o600, db.file)
+	return writeDatabase(db.name, data, db.file)
 }
 
 // Stashed returns the password in a database's stash file.

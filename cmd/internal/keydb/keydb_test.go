@@ -86,7 +86,7 @@ func TestIBMDatabaseIsReadButNeverChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	nothing := func(*DB) error { return nil }
-	if Update(name, "secret", nothing) == nil || Create(name, "secret", false, nothing) == nil ||
+	if Update(name, "secret", nothing) == nil || Create(name, "secret", false, nothing, nil) == nil ||
 		WritePublic(name, Certificate, nil, true) == nil {
 		t.Error("a change was accepted")
 	}
@@ -95,7 +95,7 @@ func TestIBMDatabaseIsReadButNeverChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	copied := name + ".p12"
-	if err := errors.Join(db.Stash(), Create(copied, "other", true, func(to *DB) error { return to.Import(db, "", "") })); err != nil {
+	if err := errors.Join(db.Stash(), Create(copied, "other", true, func(to *DB) error { return to.Import(db, "", "") }, nil)); err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range []string{name, copied} {

@@ -16,6 +16,8 @@ import (
 // suffixes are by the value of -type.
 var suffixes = map[string]string{"cms": ".kdb", "kdb": ".kdb", "pkcs12": ".p12", "p12": ".p12", "jks": ".jks"}
 
+var knownSuffixes = []string{".kdb", ".p12", ".jks"}
+
 func isFile(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && !info.IsDir()
@@ -27,7 +29,7 @@ func Existing(name, storeType string) string {
 	if name == "" || isFile(name) {
 		return name
 	}
-	for _, suffix := range []string{suffixes[storeType], ".kdb", ".p12", ".jks"} {
+	for _, suffix := range append([]string{suffixes[storeType]}, knownSuffixes...) {
 		if isFile(name + suffix) {
 			return name + suffix
 		}
@@ -41,22 +43,6 @@ func NewName(name, storeType string) string {
 		return name
 	}
 	return name + cmp.Or(suffixes[storeType], ".kdb")
-}
-
-// LinkWithSuffix makes a database without a suffix also available under the name that IBM's tools give it, unless that is taken.
-func LinkWithSuffix(name, storeType string) error {
-	if filepath.Ext(name) != "" {
-		return nil
-	}
-	link := name + cmp.Or(suffixes[storeType], ".kdb")
-	if _, err := os.Lstat(link); err == nil {
-		return nil
-	}
-	err := atFile(link, func(at string) error { return os.Symlink(filepath.Base(name), at) })
-	if err != nil {
-		return err
-	}
-	return addCompanions(link)
 }
 
 // addCompanions creates the empty files that IBM's tools write beside a .kdb file, because scripts copy them and set their modes.

@@ -27,15 +27,21 @@ func createDatabase(c *call) error {
 	if strings.ContainsFunc(secret, func(r rune) bool { return r > 0xFFFF }) { // go-pkcs12 takes only UCS-2
 		fmt.Fprintln(c.Stderr, "warning: the password has a character above U+FFFF, such as an emoji, so this database can hold no keys")
 	}
-	err = keydb.Create(name, secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+	err = c.create(name, secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
 	if err != nil {
 		return err
 	}
-	err = keydb.LinkWithSuffix(name, c.Flags["-type"])
+	err = keydb.AddSuffixedName(name, c.Flags["-type"])
 	if err != nil { // some file systems have no links
 		fmt.Fprintf(c.Stderr, "warning: %s was created, but not all the files beside it: %v\n", name, err)
 	}
 	return nil
+}
+
+func (c *call) create(name, secret string, stash bool, fill func(*keydb.DB) error) error {
+	return keydb.Create(name, secret, stash, fill, func(old, kept string) {
+		fmt.Fprintf(c.Stderr, "warning: %s still had the database that was removed under its other name; that is now %s\n", old, kept)
+	})
 }
 
 func (c *call) newPassword(db string) (string, error) {
@@ -75,7 +81,7 @@ func convert(c *call) error {
 	if next != secret && c.Has("-stash") && keyfile.StashName(target) == keyfile.StashName(source) {
 		return fmt.Errorf("%s would no longer open %s; choose another -target, or keep the password", keyfile.StashName(source), source)
 	}
-	return keydb.Create(target, next, c.Has("-stash"), func(db *keydb.DB) error {
+	return c.create(target, next, c.Has("-stash"), func(db *keydb.DB) error {
 		db.Entries = from.Entries
 		return nil
 	})
@@ -185,7 +191,7 @@ func transfer(c *call) error {
 	}
 	change := c.adding(func(db *keydb.DB) error { return db.Import(from, c.Flags["-label"], c.Flags["-new_label"]) })
 	if _, err := os.Stat(target); errors.Is(err, fs.ErrNotExist) {
-		return keydb.Create(target, secret, false, change)
+		return c.create(target, secret, false, change)
 	}
 	return keydb.Update(target, secret, change)
 }
