@@ -145,6 +145,7 @@ func (d *daemon) serveWhileStarting(context.Context) error {
 		d.stopper.Wait()
 		d.unit.Stopping()
 		d.group.Stop()
+		d.recordEnding()
 		return d.socket.close()
 	})
 	if err := d.socket.openSocket(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
@@ -175,6 +176,13 @@ func (d *daemon) exit(s lifecycle.State) {
 	_ = qmdir.WriteState(d.dir, state) // the process ends in any case
 	d.unit.Exiting(status)
 	d.opt.Exit(code)
+}
+
+// recordEnding leaves the status for the time without a socket, in which the programs of services may still be ending.
+func (d *daemon) recordEnding() {
+	d.multi.fenceUnlessActive()
+	state := qmdir.State{Status: lifecycle.StatusRunning, PID: os.Getpid(), Ending: d.life.State().Status()}
+	_ = qmdir.WriteState(d.dir, state) // recordEnd reports a file that cannot be written
 }
 
 // recordEnd logs the end, and leaves it in the state file. A start that failed leaves the previous status there.

@@ -14,6 +14,11 @@ const (
 	StatusNotAvailable = "Status not available"
 )
 
+// IsEnding reports whether a status is that of a queue manager that is stopping.
+func IsEnding(status string) bool {
+	return status == StatusQuiescing || status == StatusEndingNow || status == StatusEndingHard
+}
+
 // The status of a multi-instance queue manager on a host that does not run its active instance.
 const (
 	StatusStandby   = "Running as standby"

@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -54,6 +55,9 @@ const (
 type State struct {
 	Status string `json:"status"`
 	PID    int    `json:"pid"`
+	// Ending is the status from when the process closes its socket. Status stays Running, which every release reads as a crash
+	// once the lock is free.
+	Ending string `json:"ending,omitempty"`
 	// LossAt is when a stop last failed to save NPMCLASS(HIGH) messages, in Unix nanoseconds. WriteState carries it over, because
 	// the next process may start before a waiting stop has read it.
 	LossAt int64 `json:"lossAt,omitempty"`
@@ -126,7 +130,17 @@ func Lock(dir, qm string) (io.Closer, error) {
 	if err == nil && os.Geteuid() == 0 {
 		returnToOwner(dir, LockName)
 	}
+	if err == nil {
+		recordCrash(dir)
+	}
 	return c, err
+}
+
+// recordCrash replaces the state of a process that was killed, so that it is not taken for that of the lock's new holder.
+func recordCrash(dir string) {
+	if left, err := readState(dir); err == nil && left.Status == lifecycle.StatusRunning {
+		_ = WriteState(dir, State{Status: lifecycle.StatusEndedCrashed}) // fails on a read-only volume
+	}
 }
 
 // Locked reports whether some process holds the manager's lock.

@@ -39,29 +39,62 @@ func StatusOf(ctx context.Context, dataDir, qm string) (api.Status, error) {
 		return got, nil
 	}
 	st.NativeHA = stoppedInstance(dir)
-	left, lerr := readState(dir)
-	up, err := Locked(dir)
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		st.Status = lifecycle.StatusNotAvailable
-		return st, nil
-	case err != nil:
-		return st, err
-	case up:
-		got, err := ask(ctx, st.Socket)
-		switch {
-		case err == nil:
-			return got, nil // it has become ready since
-		case errors.Is(err, errNoAnswer) && left.Status == lifecycle.StatusRunning:
-			st.Status = lifecycle.StatusRunning // its door is open: it is busy
-		default:
-			st.Status = lifecycle.StatusStarting // no socket yet, or none any more
+	for deadline := time.Now().Add(lockSettleTime); ; time.Sleep(10 * time.Millisecond) {
+		got, certain, err := statusByLock(ctx, dir, st)
+		if certain || err != nil || time.Now().After(deadline) {
+			return got, err
 		}
-		st.PID = left.PID
-		return st, nil
 	}
-	st.Status = endedAs(left, lerr)
-	return st, nil
+}
+
+// lockSettleTime bounds how long a queue manager holds its lock before it has recorded its start, or after it has recorded its end.
+// A process that holds it for longer is a check or a backup.
+const lockSettleTime = time.Second
+
+// statusByLock completes the status of a queue manager that has not answered. If the result is not certain, it may be about to change.
+func statusByLock(ctx context.Context, dir string, st api.Status) (_ api.Status, certain bool, err error) {
+	before, _ := readState(dir) // the second read reports any error
+	up, err := Locked(dir)
+	if errors.Is(err, fs.ErrPermission) {
+		st.Status = lifecycle.StatusNotAvailable
+		return st, true, nil
+	}
+	if err != nil {
+		return st, true, err
+	}
+	busy := false
+	if up {
+		got, err := ask(ctx, st.Socket)
+		if err == nil {
+			return got, true, nil // it has become ready since
+		}
+		busy = errors.Is(err, errNoAnswer)
+	}
+	left, unread := readState(dir)
+	certain = left == before
+	switch {
+	case !up:
+		st.Status = endedAs(left, unread)
+	case unread != nil:
+		st.Status, certain = lifecycle.StatusStarting, false
+	case left.Status != lifecycle.StatusRunning:
+		st.Status, certain = left.Status, false
+	case left.Ending != "":
+		st.Status, st.PID = left.Ending, left.PID
+	case busy:
+		st.Status, st.PID = lifecycle.StatusRunning, left.PID
+	default:
+		st.Status, st.PID = lifecycle.StatusStarting, left.PID // it has not opened its socket yet
+	}
+	return st, certain, nil
+}
+
+// IsEnding reports whether a queue manager has closed its socket, but has not ended yet.
+func IsEnding(dataDir, qm string) bool {
+	dir := paths.Dir(dataDir, qm)
+	left, _ := readState(dir) // a file that cannot be read records no stop
+	up, _ := Locked(dir)
+	return up && left.Ending != ""
 }
 
 // endedAs is how a process ended by what it left in its state file.

@@ -84,7 +84,9 @@ func stopWith(e *cli.Env, dir, qm string, how api.StopRequest, wait bool) error 
 		return noteRestart(e, dir, qm, err)
 	}
 	ended := qmdir.EndWaiter(dir, qm)
-	if err := cl.Stop(e.Ctx, how); err != nil {
+	err = cl.Stop(e.Ctx, how)
+	alreadyEnding := errors.Is(err, qmdir.ErrNotRunning) && qmdir.IsEnding(dir, qm)
+	if err != nil && !alreadyEnding {
 		return noteRestart(e, dir, qm, err)
 	}
 	if wait {

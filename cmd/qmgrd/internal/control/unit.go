@@ -122,7 +122,7 @@ func awaitRole(e *cli.Env, dir, qm string) (api.Status, error) {
 	for waited := time.Duration(0); ; waited += unitPause {
 		st, err := qmdir.StatusOf(e.Ctx, dir, qm)
 		electing := st.Status == lifecycle.StatusReplica && st.NativeHA != nil && st.NativeHA.Local().Role != api.RoleReplica && waited < electionWait
-		if err != nil || !electing && st.Status != lifecycle.StatusStarting {
+		if err != nil || !electing && st.Status != lifecycle.StatusStarting && !lifecycle.IsEnding(st.Status) {
 			return st, err
 		}
 		<-clock.Real().After(unitPause)
