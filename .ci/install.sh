@@ -45,6 +45,7 @@ provide_shell() { # for the guides and the scripts of e2e
   need jq jq
   need openssl openssl
   need ip iproute2
+  need pgrep procps
   need python3 python3
 }
 provide_java() {

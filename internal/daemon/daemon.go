@@ -60,6 +60,8 @@ type daemon struct {
 	*process
 	created bool // by this start
 
+	controllerWarning string // why amqzxma0 does not run
+
 	multi    *multiInstance // nil unless a standby is permitted
 	ha       *replication   // nil unless the queue manager is replicated
 	sim      Simulation     // zero unless Simulate runs the daemon

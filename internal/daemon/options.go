@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/daemon/controller"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -54,6 +55,9 @@ type Options struct {
 	OnReplica func()
 	// Restart calls RestartProcess when an active instance loses its role. If it is nil, Run returns an error instead.
 	Restart func() error
+
+	// Controller is the process amqzxma0, which Run starts and ends. It is nil outside IBM's layout.
+	Controller *controller.Process
 
 	// Unit names the systemd unit that runs this process, if any.
 	Unit string

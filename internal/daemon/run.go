@@ -14,6 +14,8 @@ import (
 // If a stop ends the start, Run returns nil without calling Options.Ready.
 func Run(ctx context.Context, o Options) error {
 	d, ctx := newDaemon(ctx, o)
+	d.startController()
+	defer d.opt.Controller.End() // after the lock and the files are released
 	d.start(ctx)
 	return d.finish()
 }

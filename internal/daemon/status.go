@@ -86,6 +86,9 @@ func (d *daemon) statusNow() api.Status {
 	}
 	st.Awaited = d.quiesceWarnings()
 	st.Warnings = slices.Concat(st.Awaited, d.listenerWarnings())
+	if d.controllerWarning != "" {
+		st.Warnings = append(st.Warnings, d.controllerWarning)
+	}
 	if keys := d.security.keyWarnings.Load(); keys != nil {
 		st.Warnings = append(st.Warnings, *keys...)
 	}

@@ -99,6 +99,9 @@ func (d *daemon) openLogs(context.Context) error {
 	for _, w := range d.cfg.Warnings {
 		d.log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msg(w)
 	}
+	if d.controllerWarning != "" {
+		d.log.Warn().Msg(d.controllerWarning)
+	}
 	if d.created {
 		d.logCreation()
 	}

@@ -59,6 +59,7 @@ func runResident(ctx context.Context, e *cli.Env, o daemon.Options, signals daem
 		if !resident.Listening() || signals.Caught() {
 			return nil
 		}
+		o.Controller.End()
 		log.Info().Msgf("the container keeps running; strmqm %s starts the queue manager again", o.Name)
 		e.Flush()
 		if released {

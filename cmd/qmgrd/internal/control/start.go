@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/systemd"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/controller"
 	"github.com/qmgrd/qmgrd/internal/daemon/detach"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/ha/standby"
@@ -132,6 +133,9 @@ func start(e *cli.Env, f startFlags) error {
 	if err != nil {
 		return err
 	}
+	if paths.InMQMLayout(f.opt.DataDir) {
+		f.opt.Controller = new(controller.Process)
+	}
 	parent := detach.NewDetached()
 	signals := daemon.CatchStopSignals()
 	defer signals.Release()
@@ -166,7 +170,7 @@ func start(e *cli.Env, f startFlags) error {
 			parent.Replica() // it may still be waiting
 			variables = append(variables, detach.RestartedDetached)
 		}
-		return signals.RestartProcess(variables...)
+		return signals.RestartProcess(append(variables, f.opt.Controller.KeepAcrossExec()...)...)
 	}
 	if parent != nil && f.opt.Standby {
 		f.opt.Log = newLateLog(func() (io.WriteCloser, error) { return parent.Log(f.opt.DataDir, f.opt.Name) })
