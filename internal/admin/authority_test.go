@@ -43,6 +43,31 @@ func TestChlauth(t *testing.T) {
 	})
 }
 
+func TestChlauthProfileHasAsterisksAnywhere(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	for _, profile := range []string{"'*.OPS'", "*.OPS*", "'EAST.*.IN'", "'*A*B*'", "EAST.OPS", "'+QMNAME+*X'"} {
+		r.OK("SET CHLAUTH(" + profile + ") TYPE(USERMAP) CLNTUSER('joe') USERSRC(NOACCESS)")
+	}
+	r.OK("SET CHLAUTH('+QMNAME+*X') TYPE(USERMAP) ACTION(REMOVEALL)")
+	const caller = " MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('joe')"
+	for command, want := range map[string]string{
+		"('*.OPS')":                             "*.OPS EAST.OPS",
+		"('*.O*S*') MATCH(GENERIC)":             "*.OPS *.OPS* EAST.OPS",
+		"('*.OPS') MATCH(EXACT)":                "*.OPS",
+		"(WEST.OPS) MATCH(ALL)":                 "* *.OPS *.OPS*",
+		"('WEST.*') MATCH(ALL) TYPE(USERMAP)":   "*.OPS *.OPS* *A*B*",
+		"('EAST*.IN') MATCH(ALL) TYPE(USERMAP)": "*.OPS* *A*B* EAST.*.IN",
+		"(EAST.OPS)" + caller:                   "EAST.OPS",
+		"(WEST.OPS)" + caller:                   "*.OPS",
+		"(WEST.OPS2)" + caller:                  "*.OPS*",
+		"(EAST.OPS.IN)" + caller:                "EAST.*.IN",
+	} {
+		if got := namesIn(r.Show("DISPLAY CHLAUTH"+command), "CHLAUTH"); got != want {
+			t.Errorf("%s shows %s, want %s", command, got, want)
+		}
+	}
+}
+
 func TestChlauthMatch(t *testing.T) {
 	r := qmgrtest.NewRig(t)
 	r.OK("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('10.0.0.*') USERSRC(CHANNEL)")

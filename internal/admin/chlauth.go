@@ -280,7 +280,7 @@ func chlauthProfileFits(have, asked, match string) bool {
 	case "EXACT":
 		return have == asked
 	case "ALL":
-		return auth.MatchStars(have, asked) || auth.MatchStars(asked, have)
+		return auth.StarsOverlap(have, asked)
 	}
 	return auth.MatchStars(asked, have)
 }

@@ -80,8 +80,9 @@ func bestMapping(rules []Rule, q *Query, warners bool) int {
 		if !warners && r.warnsOnly() || !r.maps(q) {
 			continue
 		}
-		if s := r.score(); best < 0 || slices.Compare(s, bestScore) > 0 {
-			best, bestScore = i, s
+		score := r.score()
+		if order := slices.Compare(score, bestScore); order > 0 || order == 0 && r.winsTie(&rules[best]) {
+			best, bestScore = i, score
 		}
 	}
 	if best < 0 {
@@ -93,6 +94,11 @@ func bestMapping(rules []Rule, q *Query, warners bool) int {
 		}
 	}
 	return best
+}
+
+// winsTie reports whether r replaces an equally specific record. Between two profiles, such as *.OPS and *EAST, the stricter applies.
+func (r *Rule) winsTie(other *Rule) bool {
+	return r.Channel != other.Channel && r.Source == "NOACCESS" && (other.Source != "NOACCESS" || other.Warn && !r.Warn)
 }
 
 // blocksSameCallers reports whether r is a block that differs from other at most in the spelling of its address.
@@ -120,7 +126,7 @@ func (r *Rule) maps(q *Query) bool {
 }
 
 func (r *Rule) score() []int {
-	s := []int{specific(r.Channel), typeRank[r.Type]}
+	s := append(channelProfileRank(r.Channel), typeRank[r.Type])
 	switch r.Type {
 	case "QMGRMAP":
 		s = append(s, specific(r.QMgr))
@@ -157,24 +163,28 @@ func BlockedAddr(rules []Rule, ip netip.Addr) (*Rule, string) {
 // AnyAdmin is the word of a USERLIST that stands for every administrator.
 const AnyAdmin = "*MQADMIN"
 
-// BlockedUser finds the entry that blocks a user of a channel. The record of the most specific profile decides alone: with
-// it an exception from that of a wider one is made.
-func BlockedUser(rules []Rule, channel, user string, admin bool) (*Rule, string) {
-	var best *Rule
+// BlockedUser finds the entry that blocks a user of a channel. Only the record of the most specific profile applies, so it can make
+// an exception to a wider one. Equally specific records all apply.
+func BlockedUser(rules []Rule, channel, user string, admin bool) (blocker *Rule, entry string) {
+	var best []int
 	for i := range rules {
 		r := &rules[i]
-		if r.Type == "BLOCKUSER" && MatchStars(r.Channel, channel) &&
-			(best == nil || specific(r.Channel) > specific(best.Channel)) {
-			best = r
+		if r.Type != "BLOCKUSER" || !MatchStars(r.Channel, channel) {
+			continue
+		}
+		rank := channelProfileRank(r.Channel)
+		switch order := slices.Compare(rank, best); {
+		case order > 0:
+			best, blocker, entry = rank, nil, ""
+		case order < 0, blocker != nil && !blocker.Warn:
+			continue
+		}
+		listed := slices.IndexFunc(r.List, func(u string) bool {
+			return r.Names.refersToUser(u, user) || admin && strings.EqualFold(u, AnyAdmin)
+		})
+		if listed >= 0 {
+			blocker, entry = r, r.List[listed]
 		}
 	}
-	if best == nil {
-		return nil, ""
-	}
-	for _, u := range best.List {
-		if best.Names.refersToUser(u, user) || admin && strings.EqualFold(u, AnyAdmin) {
-			return best, u
-		}
-	}
-	return nil, ""
+	return blocker, entry
 }

@@ -50,7 +50,9 @@ func checkName(cmd *attr.Command, it *item) (name, text, hint string) {
 	}
 	generic := cmd.Spec.NeedName == attr.NameGeneric || cmd.Spec.NeedName == attr.NameOptional && obj != "LISTENER"
 	body := name
-	if generic {
+	if row := nameRow(cmd); row != nil && row.Pattern {
+		body = strings.ReplaceAll(name, "*", "")
+	} else if generic {
 		body = strings.TrimSuffix(name, "*")
 	}
 	if obj == "SECURITY" && name != "*" {
@@ -81,14 +83,22 @@ func checkName(cmd *attr.Command, it *item) (name, text, hint string) {
 	return "", "a name must not contain " + bad, "use A-Z a-z 0-9 . _ / %"
 }
 
-// nameLength is the greatest length of the command's object name.
-func nameLength(cmd *attr.Command) int {
+// nameRow returns the row that describes the command's object name, or nil.
+func nameRow(cmd *attr.Command) *attr.Attr {
 	for _, k := range []attr.Kind{attr.Kind(cmd.Verb + " " + cmd.Object), cmd.Kind, attr.Kind(cmd.Object)} {
 		if s, ok := attr.SchemaOf(k); ok {
 			if row := s.NameAttr(); row != nil && row.MaxLen > 0 {
-				return row.MaxLen
+				return row
 			}
 		}
+	}
+	return nil
+}
+
+// nameLength is the greatest length of the command's object name.
+func nameLength(cmd *attr.Command) int {
+	if row := nameRow(cmd); row != nil {
+		return row.MaxLen
 	}
 	switch cmd.Object {
 	case "CHANNEL", "CHLAUTH", "CHSTATUS":

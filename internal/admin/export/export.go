@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -49,8 +50,8 @@ func (o *Options) Check() error {
 	if !objdef.HasWord(strings.Fields("mqsc 1line setmqaut"), o.Format) && o.Format != "" {
 		return fmt.Errorf("format %q is not known: use mqsc, 1line or setmqaut", o.Format)
 	}
-	if i := strings.IndexByte(o.Name, '*'); i >= 0 && i < len(o.Name)-1 {
-		return fmt.Errorf("name %q: an asterisk may be the last character only", o.Name)
+	if i := strings.IndexByte(o.Name, '*'); i >= 0 && i < len(o.Name)-1 && o.Export != "chlauth" {
+		return fmt.Errorf("name %q: an asterisk may be the last character only, unless just chlauth records are exported", o.Name)
 	}
 	return nil
 }
@@ -61,7 +62,7 @@ func (o *Options) exports(word string) bool {
 }
 
 // named applies Name.
-func (o *Options) named(name string) bool { return o.Name == "" || objdef.Generic(o.Name, name) }
+func (o *Options) named(name string) bool { return o.Name == "" || auth.MatchStars(o.Name, name) }
 
 // wants reports whether objects of a class are wanted.
 func (o *Options) wants(c objdef.Class) bool {

@@ -167,7 +167,7 @@ func (a *Attr) checkName(v string) error {
 		return err
 	}
 	for i := 0; i < len(v); i++ {
-		if v[i] == '*' && a.Generic && (!a.Positional || i == len(v)-1) {
+		if v[i] == '*' && a.Generic && (!a.Positional || a.Pattern || i == len(v)-1) {
 			continue
 		}
 		if !nameChar(v[i]) {

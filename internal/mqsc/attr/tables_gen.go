@@ -2425,7 +2425,7 @@ var attrs9 = []Attr{
 
 // CHLAUTH
 var attrs10 = []Attr{
-	{Name: "CHLAUTH", Type: TName, Scope: "c", Doc: "* alone, NAME*, or exact name; quoted when needed", MaxLen: 20, Define: Yes, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true, Generic: true},
+	{Name: "CHLAUTH", Type: TName, Scope: "c", Doc: "each * stands for any characters", MaxLen: 20, Define: Yes, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true, Generic: true, Pattern: true},
 	{Name: "TYPE", Type: TEnum, Scope: "c", Enum: enum113, Define: Yes, Display: Yes, PCF: "MQIACF_CHLAUTH_TYPE", ID: mqi.MQIACF_CHLAUTH_TYPE, Required: true},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Display: Yes, PCF: "MQCA_CHLAUTH_DESC", ID: mqi.MQCA_CHLAUTH_DESC},
 	{Name: "CUSTOM", Type: TString, MaxLen: 128, Define: Yes, Display: Yes, PCF: "MQCA_CUSTOM", ID: mqi.MQCA_CUSTOM},

@@ -71,6 +71,7 @@ type Attr struct {
 	Hidden     bool   // shown as asterisks
 	Positional bool   // the object's name
 	Generic    bool   // a name that may hold or end in *
+	Pattern    bool   // an object's name that may hold * in any position
 	AsText     bool   // hexadecimal digits that may also be given as characters in quotes
 	Doc        string
 }

@@ -195,6 +195,8 @@ func flagField(r row, flag string) string {
 		return "Required"
 	case "generic":
 		return "Generic"
+	case "pattern":
+		return "Pattern"
 	case "hidden":
 		return "Hidden"
 	case "zos":

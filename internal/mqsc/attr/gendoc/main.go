@@ -147,6 +147,9 @@ func syntax(v *attr.Verb) string {
 	name := map[attr.NameRule]string{
 		attr.NameRequired: "(name)", attr.NameGeneric: "(name or name*)", attr.NameOptional: "[(name)]",
 	}[v.NeedName]
+	if s, ok := attr.SchemaOf(attr.Kind(v.Object)); ok && s.NameAttr() != nil && s.NameAttr().Pattern {
+		name = "(profile)"
+	}
 	return v.Verb + " " + v.Object + name
 }
 
