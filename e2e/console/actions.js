@@ -119,7 +119,10 @@ test('a queue is created, altered, filled, cleared and deleted', async () => {
   }, 'Put a message to new.queue', 'was put');
   assert.match(qm.qmgrd('browse', ['new.queue', '--json']), /"count":3,.*"region":"north & south"/);
   await see(admin, '[aria-label=Messages] td', 'grüße');
-  for (const view of ['queue?name=new.queue', form]) await act(view, press('Clear'), 'All messages on the queue are deleted', 'AMQ8022I');
+  for (const view of ['queue?name=new.queue', form]) {
+    await act(view, press('Clear 1 message'), 'All messages on the queue are deleted', 'AMQ8022I');
+    if (view !== form) qm.putOrders('new.queue', 1);
+  }
   await act(form, press('Delete'), "DELETE QLOCAL('new.queue')", 'AMQ8007I');
   await see(admin, 'h1', 'Local queues');
 });
@@ -255,11 +258,11 @@ test('messages are searched, downloaded, moved and deleted', async () => {
     await page.fill('main input[type=search]', 'ORDER":11');
     await page.keyboard.press('Enter');
     await see(page, '[role=status]', '11 messages found, 120 examined');
-    await see(page, 'main', 'All matching messages');
+    await see(page, 'main', 'Search result');
   };
   await visit(watcher, 'queue?name=ORDERS');
   await search(watcher);
-  await press('Download…')(watcher);
+  await press('Download 11 found…')(watcher);
   const [file] = await Promise.all([watcher.waitForEvent('download'), confirm(watcher, '[role=status].good', '11 messages downloaded')]);
   assert.equal(JSON.parse(readFileSync(await file.path(), 'utf8').split('\n')[10]).body, '{"order":119}');
   await watcher.click('[aria-label=Messages] a');
@@ -268,14 +271,14 @@ test('messages are searched, downloaded, moved and deleted', async () => {
 
   await act('queue?name=ORDERS', async page => {
     await search(page);
-    await press('Move…')(page);
+    await press('Move 11 found…')(page);
     await page.fill('dialog input', 'HELD');
-  }, 'Move all messages that contain', '11 messages moved');
+  }, 'Move 11 found messages', '11 messages moved');
   assert.deepEqual([bodies('HELD').length, bodies('ORDERS').length], [11, 109]);
   await act('queue?name=HELD', async page => {
     for (const order of [110, 112]) await page.check(`tr:has-text(':${order}}') input`);
-    await press('Delete…')(page);
-  }, 'Delete the 2 selected messages', '2 messages deleted');
+    await press('Delete 2 checked…')(page);
+  }, 'Delete 2 checked messages', '2 messages deleted');
   assert.deepEqual(bodies('HELD').slice(0, 3), ['{"order":11}', '{"order":111}', '{"order":113}']);
 });
 
@@ -294,9 +297,9 @@ test('a diagnosis offers its remedy', async () => {
   await see(admin, '[role=status]', 'was put to PAYMENTS');
   await act('queue?name=DEAD', async page => {
     await page.check('tr:has-text("three") input');
-    await press('Retry…')(page);
-  }, 'Retry the 1 selected message', '1 message delivered');
-  await act('queue?name=DEAD', press('Retry all'), 'Retry all messages on DEAD', '2 messages delivered');
+    await press('Retry 1 checked…')(page);
+  }, 'Retry 1 checked message', '1 message delivered');
+  await act('queue?name=DEAD', press('Retry all 2'), 'Retry all 2 messages on DEAD', '2 messages delivered');
   assert.deepEqual(bodies('PAYMENTS'), ['one', 'three', 'two', 'four']);
   await act('queue?name=PAYMENTS', press('Double MAXDEPTH'), 'MAXDEPTH(8)', 'AMQ8008I');
 });
@@ -484,7 +487,7 @@ for (const action of ['Move', 'Retry']) {
         if (action === 'Move') qm.qmgrd('put', [from], `${all.join('\n')}\n`);
         else putDeadLetters(from, to, `${all.join('\n')}\n`);
         await logIn(`queue?name=${from}`);
-        await press(`${action}…`)(admin);
+        await press(`${action} all ${count.toLocaleString('en')}…`)(admin);
         if (action === 'Move') await admin.fill('dialog input', to);
         await admin.click('dialog button.primary');
         await see(admin, 'dialog [role=status]', 'examined');

@@ -315,7 +315,7 @@ test('a dead letter on a shared queue is retried, and a selected message is move
   for (const data of ['one', 'two', 'three']) await post('/qmgrd/undeliverable?queue=RESCUED&reason=2051&format=MQSTR', data);
   await open(page, 'queue?name=SHARED.DEAD');
   await page.check('tr:has-text("three") input');
-  await page.click('button:text-is("Move…")');
+  await page.click('button:text-is("Move 1 checked…")');
   await page.fill('dialog input', 'SHARED');
   await enter();
   await see(page, 'dialog [role=status].good', '1 message moved');

@@ -15,12 +15,12 @@ import (
 )
 
 // Clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
-// (2055).
+// (2055). It keeps to the context's DiscardLimit.
 func (q *Queue) Clear(ctx context.Context) error {
 	by, total := changelog.ActorOf(ctx), 0
 	defer func() { q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total) }()
 	for {
-		n, err := q.clearBatch(by)
+		n, err := q.clearBatch(by, DiscardLimitOf(ctx))
 		total += n
 		if errors.Is(err, backend.ErrTaken) && ctx.Err() == nil { // another member removed one of them
 			continue
@@ -32,11 +32,20 @@ func (q *Queue) Clear(ctx context.Context) error {
 }
 
 // clearBatch removes some messages, and says how many.
-func (q *Queue) clearBatch(by changelog.Actor) (int, error) {
+func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit) (int, error) {
 	u := &uow{}
 	defer q.m.leftover(u)
 	var rc mqi.RC
-	q.under(func() { rc = q.clearSome(u) })
+	var excess error
+	q.under(func() {
+		excess = limit.Check(q.depthLocked())
+		if excess == nil {
+			rc = q.clearSome(u)
+		}
+	})
+	if excess != nil {
+		return 0, excess
+	}
 	if rc != 0 {
 		return 0, mqi.E("CLEAR QLOCAL", q.obj.Name, rc)
 	}
@@ -48,6 +57,7 @@ func (q *Queue) clearBatch(by changelog.Actor) (int, error) {
 	if err := q.m.commit(u); err != nil {
 		return 0, storeReason("CLEAR QLOCAL", q.obj.Name, err)
 	}
+	limit.Use(n)
 	q.countRemoved(statistics.Purge, n)
 	q.discarded(discard.Cleared, n)
 	return n, nil

@@ -16,8 +16,12 @@ var clearOneByOne = 5 * pubsub.PageRows
 
 // ClearRetained removes the retained publications of the topics that match a filter. Their versions stay.
 func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
+	return subs.clearRetainedBy(f, subs.removeBodies)
+}
+
+func (subs *Subscriptions) clearRetainedBy(f *pubsub.Filter, removeBodies func(*pubsub.Filter) error) error {
 	if !subs.versioned() {
-		return subs.removeBodies(f)
+		return removeBodies(f)
 	}
 	var expiring []pubsub.RetainedAt // their copies can still expire on the way, which nothing would announce after the clear
 	for at := range subs.tree.AllRetained(f) {
@@ -29,7 +33,7 @@ func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
 	removed := subs.oweRecords(expiring)
 	defer removed()
 	_ = subs.retain.SaveRecords() // it is retried and logged in the background; a full disk must not prevent the clear
-	if err := subs.removeBodies(f); err != nil {
+	if err := removeBodies(f); err != nil {
 		return err
 	}
 	subs.retain.ForgetFuture(f, subs.m.opt.Clock.Now().UnixNano())

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -182,4 +184,26 @@ func (r *crashRun) retained(m *Manager, topics int) string {
 		}
 	}
 	return strings.Join(out, ", ")
+}
+
+// The command counts first, but publications can arrive between that and their removal.
+func TestClearRetainedStopsAtItsLimit(t *testing.T) {
+	setClearOneByOne(t, 3)
+	r := newPSBoltRig(t)
+	for i := range 10 {
+		r.pub(fmt.Sprintf("a/%d", i), "p", mqi.MQPMO_RETAIN, persistent)
+	}
+	filter, err := pubsub.ParseFilter("a/#", pubsub.SchemeTopic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	limit := &DiscardLimit{Max: 7}
+	err = r.m.subs.ClearRetainedWithin(filter, limit)
+	if left := r.m.subs.CountRetained(filter); !errors.As(err, new(DiscardLimitError)) || limit.Used != 6 || left != 4 {
+		t.Fatalf("%v: %d removed, %d left", err, limit.Used, left)
+	}
+	err = r.m.subs.ClearRetainedWithin(filter, &DiscardLimit{Max: 4})
+	if left := r.m.subs.CountRetained(filter); err != nil || left != 0 {
+		t.Fatalf("%v: %d left", err, left)
+	}
 }

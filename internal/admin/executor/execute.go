@@ -155,7 +155,14 @@ func (x *Request) Builtin() *attr.Reply {
 // Submit passes the command's change to the store. success is the reply once that is durable. The handler must return
 // the result.
 func (x *Request) Submit(success *attr.Reply) *attr.Reply {
-	change := x.change
+	change, limit, discarded := x.change, qmgr.DiscardLimitOf(x.ctx), 0
+	for _, t := range change.Transitions() {
+		discarded += t.Messages
+	}
+	if err := limit.Check(discarded); err != nil {
+		return x.changeFailed(err)
+	}
+	limit.Use(discarded)
 	if change.Write != nil { // it puts messages, and completes at once
 		x.lane = alone
 		if err := x.script.awaitAll(x.ctx); err != nil { // new subscriptions, which need none of its latches
@@ -202,6 +209,8 @@ func (x *Request) changeFailed(err error) *attr.Reply {
 	switch {
 	case interrupted:
 		return command.Failed(rc, command.MsgUnexpected, "the wait was interrupted: "+err.Error()+"; the command may still be carried out")
+	case errors.As(err, new(qmgr.DiscardLimitError)):
+		return command.Conflict(mqi.MQRC_Q_NOT_EMPTY, qmgr.ShownSub(cmp.Or(x.c.Name, x.c.Object)), err.Error())
 	case byGroup:
 		return GroupRefusal(group.Object, group.Cause)
 	case errors.Is(err, store.ErrFull) && obs.LacksDescriptors(err):

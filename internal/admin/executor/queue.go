@@ -37,7 +37,7 @@ func (x *Request) clearQueue() *attr.Reply {
 	switch _, rc := mqi.Reason(err); {
 	case err == nil:
 		return x.Success(o.Name)
-	case errors.Is(err, store.ErrFull), errors.Is(err, store.ErrFailed):
+	case errors.Is(err, store.ErrFull), errors.Is(err, store.ErrFailed), errors.As(err, new(qmgr.DiscardLimitError)):
 		return x.changeFailed(err)
 	case rc == mqi.MQRC_OBJECT_IN_USE, rc == mqi.MQRC_Q_NOT_EMPTY:
 		return queueInUse(rc, o.Name, true)

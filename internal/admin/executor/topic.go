@@ -75,7 +75,8 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	if scratch != nil {
 		live = scratch.live.Subscriptions()
 	}
-	remove := func() error { return subs.ClearRetained(filter) }
+	limit := qmgr.DiscardLimitOf(x.ctx)
+	remove := func() error { return subs.ClearRetainedWithin(filter, limit) }
 	var topics []string
 	if x.clearsGlobally() {
 		topics = live.KnownTopics(filter)
@@ -89,7 +90,13 @@ func (x *Request) clearTopicStr() *attr.Reply {
 		scratch.outcome.Discarded = n
 		return x.Success(x.c.Name)
 	}
+	if err := limit.Check(n); err != nil {
+		return x.changeFailed(err)
+	}
 	if err := remove(); err != nil {
+		if limit != nil && limit.Used > 0 {
+			x.LogDiscard("TOPICSTR", x.c.Name, limit.Used)
+		}
 		return x.changeFailed(err)
 	}
 	if !x.clearsGlobally() {

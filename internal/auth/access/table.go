@@ -88,7 +88,7 @@ var Routes = []Row{
 		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history", "POST /qmgrd/network"),
 	row(Opened, 0, "GET|POST|DELETE "+rest+"/messaging/qmgr/{qm}/queue/{q}/message", "GET "+rest+"/messaging/qmgr/{qm}/queue/{q}/messagelist",
 		"POST "+rest+"/messaging/qmgr/{qm}/topic/{topic}/message", "GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data",
-		"POST /qmgrd/messages/search|/qmgrd/messages/download",
+		"POST /qmgrd/messages/search|/qmgrd/messages/count|/qmgrd/messages/download",
 		"POST /qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/message/retry"),
 	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/publish|/qmgrd/subscribe")),
 	local(row(Topic, auth.Display, "GET /qmgrd/branches")), // the handlers of these two connect and check the topic

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -28,6 +29,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	var typ struct {
 		Type       string          `json:"type"`
 		Parameters json.RawMessage `json:"parameters"`
+		MaxDiscard *int            `json:"maxDiscard"`
 	}
 	if err := json.Unmarshal(body, &typ); err != nil {
 		return exchange.Refuse("MQWB9103E", "the body is not JSON: %v", err)
@@ -76,7 +78,11 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	reply := executor.Submit(r.Context(), cmd).Wait(r.Context())
+	limit, err := s.discardLimit(r, cmd, typ.MaxDiscard)
+	if err != nil {
+		return err
+	}
+	reply := executor.Submit(qmgr.WithDiscardLimit(r.Context(), limit), cmd).Wait(r.Context())
 	if exchange.MechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
 		return mqi.E(cmd.Verb+" "+cmd.Object, cmd.Name, mqi.MQRC_NOT_AUTHORIZED)
 	}
@@ -94,7 +100,11 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	if reply.CC != int32(mqi.CCOK) {
 		overallReason = mqi.MQRCCF_COMMAND_FAILED
 	}
-	return list.send(w, fmt.Sprintf(`,"overallCompletionCode":%d,"overallReasonCode":%d`, reply.CC, overallReason))
+	totals := fmt.Sprintf(`,"overallCompletionCode":%d,"overallReasonCode":%d`, reply.CC, overallReason)
+	if limit != nil {
+		totals += fmt.Sprintf(`,"discarded":%d`, limit.Used)
+	}
+	return list.send(w, totals)
 }
 
 // onlyResponseParametersFail reports whether a command with a syntax error is valid without its response parameters.

@@ -27,6 +27,8 @@ const (
 type progress struct{ Examined, Done, Failed int }
 
 type messagePage struct {
+	Depth    int
+	Mark     string
 	Messages []console.Message
 	Next     string
 }

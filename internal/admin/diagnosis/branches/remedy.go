@@ -24,6 +24,7 @@ type Remedy struct {
 	Effect       string   `json:"effect"` // how much it removes, and from where
 	CommandCount int      `json:"commandCount"`
 	Commands     []string `json:"commands,omitempty"` // more than one only on request
+	Discards     *int64   `json:"discards,omitempty"` // the messages or retained publications that the commands remove
 }
 
 type planner struct {
@@ -133,7 +134,7 @@ func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
 	}
 	slices.Sort(r.Commands)
 	what := counted(int64(len(r.Commands)), "durable subscription")
-	r.Label = "Delete " + what
+	r.Label, r.Discards = "Delete "+what, &messages
 	r.Effect = fmt.Sprintf("Removes %s that no application has open from %s, and discards %s. %s", what, p.where(p.total.Pattern),
 		counted(messages, "waiting message"), p.then())
 	return r

@@ -35,7 +35,7 @@ func (p *planner) clear(ctx context.Context) Remedy {
 	if p.m.Subscriptions().NeighborsMayReplay() {
 		afterwards = "A neighbor can send its copies back; to remove those too, add SCOPE(GLOBAL) on the publisher's queue manager."
 	}
-	return Remedy{Label: "Clear " + what, Commands: []string{command},
+	return Remedy{Label: "Clear " + what, Commands: []string{command}, Discards: &c.count,
 		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s%s", what, size(c.bytes), p.where(c.pattern), afterwards, note, p.whenUnusedGo())}
 }
 

@@ -30,7 +30,11 @@ type bulkRequest struct {
 	Messages []struct{ ID, Token string }
 	All      bool
 	Text     string
+	Limit    *int   // the most messages that All selects
+	Before   string // a mark, after which All selects no message
 	To       string // the destination of a move
+
+	mark *mqi.Token // Before, parsed
 }
 
 // progress is a line of the reply. The last one has the totals.
@@ -67,6 +71,7 @@ const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CON
 
 var bulkActions = map[string]bulkAction{
 	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
+	"count":    {options: mqi.MQOO_BROWSE, apply: func(*bulk, context.Context, console.Message) error { return nil }},
 	"download": {options: mqi.MQOO_BROWSE, apply: (*bulk).download},
 	"delete":   {options: removing, apply: (*bulk).delete},
 	"move":     {options: removing, apply: (*bulk).move}, // stops at a failure, which keeps the order
@@ -93,10 +98,14 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 		err = exchange.Refuse("MQWB9103E", "the selection cannot be read: %v", err)
 	case req.All == (len(req.Messages) > 0), req.Text != "" && !req.All:
 		err = exchange.Refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally "text"`)
+	case (req.Limit != nil || req.Before != "") && !req.All, req.Limit != nil && *req.Limit < 0:
+		err = exchange.Refuse("MQWB9104E", `"limit" and "before" need "all", and "limit" must not be negative`)
 	case len(req.Messages) > maxChosen || len(req.Text) > maxSearchText:
 		err = exchange.Refuse("MQWB9104E", "the limits are %d messages and %d bytes of text", maxChosen, maxSearchText)
 	case (action == "move") != (req.To != ""):
 		err = exchange.Refuse("MQWB9104E", `a move, and only a move, names its destination with "to"`)
+	case req.Before != "":
+		req.mark, err = s.parseMark(req.Before)
 	}
 	req.Text = strings.ToLower(req.Text)
 	return req, err
@@ -185,12 +194,12 @@ func (b *bulk) scan(ctx context.Context, action bulkAction) error {
 	if b.Text != "" {
 		action.size = decodedBytes
 	}
-	for b.Examined != depth && (action.limit == 0 || b.Done < action.limit) {
+	for b.Examined != depth && (action.limit == 0 || b.Done < action.limit) && !b.reachedLimit() {
 		m, err := b.next(ctx, action.size)
 		if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 			break
 		}
-		if err == nil && (b.Text == "" || m.Contains(b.Text)) {
+		if err == nil && b.selects(m) {
 			err = b.attempt(ctx, action, m)
 		}
 		if err = cmp.Or(err, b.advance(ctx)); err != nil {
@@ -198,6 +207,14 @@ func (b *bulk) scan(ctx context.Context, action bulkAction) error {
 		}
 	}
 	return nil
+}
+
+// reachedLimit counts failures too, because they can raise a backout count.
+func (b *bulk) reachedLimit() bool { return b.Limit != nil && b.Done+b.Failed >= *b.Limit }
+
+// selects reports whether All includes the message under the cursor.
+func (b *bulk) selects(m console.Message) bool {
+	return (b.mark == nil || qmgr.PutBefore(b.token, *b.mark)) && (b.Text == "" || m.Contains(b.Text))
 }
 
 func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {

@@ -26,8 +26,9 @@ const (
 // messageCursor is an open queue and the selection of a request.
 type messageCursor struct {
 	*session
-	md  mqi.MD
-	gmo mqi.GMO
+	md    mqi.MD
+	gmo   mqi.GMO
+	token mqi.Token // of the message under the cursor
 }
 
 // openCursor opens the queue of a request. The optional token tells apart messages with equal identifiers.
@@ -49,7 +50,7 @@ func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*
 	if err != nil {
 		return nil, err
 	}
-	return &messageCursor{x, *md, *gmo}, nil
+	return &messageCursor{session: x, md: *md, gmo: *gmo}, nil
 }
 
 // matchToken narrows a selection to the message with a token, unless that is blank.
@@ -73,6 +74,7 @@ func (x *messageCursor) next(ctx context.Context, size int) (console.Message, er
 	if getFailed(err) {
 		return console.Message{}, err
 	}
+	x.token = gmo.MsgToken
 	return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
 }
 
@@ -88,6 +90,8 @@ func explainMissing(err error) error {
 type messagePage struct {
 	Messages []console.Message `json:"messages"`
 	Next     string            `json:"next"`
+	Depth    int               `json:"depth"`
+	Mark     string            `json:"mark"` // for a selection of the messages that Depth counts
 }
 
 func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) error {
@@ -107,10 +111,12 @@ func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) err
 		return err
 	}
 	defer exchange.Leave(r, x.c)
+	depth, mark := s.mark(x.resolved)
 	page, err := x.page(r.Context(), int(skip), limit)
 	if err != nil {
 		return explainMissing(err)
 	}
+	page.Depth, page.Mark = depth, mark
 	exchange.WriteJSON(w, http.StatusOK, page)
 	return nil
 }

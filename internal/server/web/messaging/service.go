@@ -3,6 +3,7 @@
 package messaging
 
 import (
+	"crypto/rand"
 	"net/http"
 	"time"
 
@@ -33,11 +34,12 @@ type Options struct {
 
 // Service serves the messages of one queue manager.
 type Service struct {
-	opt Options
+	opt        Options
+	markPrefix string // tells this server's marks from those before a restart
 }
 
 // New returns the service for one HTTP server.
-func New(o Options) *Service { return &Service{opt: o} }
+func New(o Options) *Service { return &Service{opt: o, markPrefix: rand.Text() + "."} }
 
 // maxMessage is the largest MAXMSGL.
 const maxMessage = 100 << 20

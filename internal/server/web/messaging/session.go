@@ -23,6 +23,7 @@ type session struct {
 	room membudget.Reservation // for the last message, until it is spooled or put
 
 	queue, target string // as the caller named them; blank for a topic
+	resolved      string // the queue that those lead to
 }
 
 // newSession connects so that gets of large messages wait for the memory budget.
@@ -48,7 +49,7 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 	x.queue, x.target = queue, target
 	c := x.c
 	od := mqi.DefaultOD()
-	od.ObjectName, od.ObjectQMgrName = queue, target
+	od.Version, od.ObjectName, od.ObjectQMgrName = 3, queue, target
 	if selector := correlationSelector(r); selector != "" && options&mqi.MQOO_BROWSE != 0 {
 		od.Version, od.SelectionString = 4, selector
 	}
@@ -62,6 +63,7 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 		c.Break()
 		return nil, err
 	}
+	x.resolved = od.ResolvedQName
 	return x, nil
 }
 

@@ -1,23 +1,22 @@
 // What the branches of the topic tree cost, and their remedies. The queue manager counts and words both, as for qmgrd topics.
 import { ApiError, get } from './api.js';
-import { runCommand } from './command.js';
-import { ask } from './dialog.js';
+import { askCommands } from './command.js';
 import { h } from './dom.js';
-import { bytes, count, duration, number, visible } from './format.js';
+import { bytes, duration, number, visible } from './format.js';
 import { bar, card, fields, link, table } from './widgets.js';
 
 /**
  * @typedef {{topic: string, branches: number, pattern: string, size: number, topics: number, addedLastMinute: number, retained: number,
  *   retainedBytes: number, durableSubscriptions: number, nondurableSubscriptions: number, proxySubscriptions: number, unused: number,
  *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
- * @typedef {{label?: string, effect: string, commands?: string[]}} Remedy
+ * @typedef {{label?: string, effect: string, commands?: string[], discards?: number}} Remedy
  * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
  *   memory?: {estimatedBytes: number, boundBytes: number}}} Survey
  * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
  *   persistent: boolean}} Retained
  */
 
-const SHOWN_COMMANDS = 8, SHOWN_APPLICATIONS = 3;
+const SHOWN_APPLICATIONS = 3;
 
 /** @type {Record<string, string>} */
 const KEEPERS = {
@@ -73,21 +72,9 @@ export function branchCard({ summary, total, exact, remedies, warnings = [], mem
 export async function offerRemedy(topic, index) {
   /** @type {Survey} */
   const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
-  const { label, effect, commands } = remedies[index] ?? {};
+  const { label, effect, commands, discards } = remedies[index] ?? {};
   if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
-  /** @type {import('./dialog.js').Action['run']} */
-  const run = async (report, cancelled) => {
-    if (commands.length === 1) return runCommand(commands[0]);
-    let done = 0;
-    for (; done < commands.length && !cancelled.aborted; done++) {
-      report(`${number(done)} of ${number(commands.length)} done`);
-      await runCommand(commands[done]);
-    }
-    return `Ran ${count(done, 'command')}.`;
-  };
-  ask({ title: label, verb: 'Run', warning: visible(effect), run },
-    h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
-    commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`));
+  askCommands({ title: label, warning: visible(effect), discards }, commands);
 }
 
 /** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */

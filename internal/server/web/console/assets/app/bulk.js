@@ -1,50 +1,85 @@
 // Searches, downloads, moves, deletes and retries many messages.
-import { queryString, readLines, send } from './api.js';
+import { get, queryString, readLines, send } from './api.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { count, number } from './format.js';
 import { button } from './widgets.js';
 
 /**
- * @typedef {{messages: {id: string, token: string}[]} | {all: true, text: string}} Selection
+ * @typedef {{id: string, token: string}} Named
+ * @typedef {{all: true, text?: string, limit?: number, before?: string}} Scan
+ * @typedef {{messages: Named[]} | Scan & {limit: number, before: string}} Counted
+ * @typedef {{scope: 'checked' | 'found' | 'all', request: Counted, onRemoved?: () => void}} Selection It always has a number.
  * @typedef {{examined: number, done: number, failed: number, problem?: string}} Progress
  */
 
 const MAX_DOWNLOAD = 256 << 20;
-const PAST = { search: 'found', download: 'downloaded', move: 'moved', delete: 'deleted', retry: 'delivered' };
+const PAST = { search: 'found', count: 'found', download: 'downloaded', move: 'moved', delete: 'deleted', retry: 'delivered' };
 
 /** @param {keyof typeof PAST} action @param {Progress} p */
 const describe = (action, p) => `${count(p.done, 'message')} ${PAST[action]}, ${number(p.examined)} examined.` +
   (p.failed ? ` ${number(p.failed)} failed; the last because ${p.problem}.` : '');
 
 /**
+ * Returns a queue's depth, and the mark that leaves out later messages.
+ * @param {string} queue @returns {Promise<{depth: number, mark: string}>}
+ */
+export const markQueue = queue => get('qmgrd/messages', { queue, limit: 1 });
+
+/**
  * Runs an action and returns its totals as text.
- * @param {keyof typeof PAST} action @param {string} queue @param {Selection & {to?: string}} request
- * @param {(progress: string) => void} report @param {AbortSignal} signal
+ * @param {keyof typeof PAST} action @param {string} queue @param {(Counted | Scan) & {to?: string}} request
+ * @param {(text: string, progress: Progress) => void} report @param {AbortSignal} signal
  * @param {(line: {message?: import('./message.js').Message}, text: string) => void} [each] Receives each message.
  */
 export async function runBulk(action, queue, request, report, signal, each) {
   let totals = '';
   const response = await send('POST', `qmgrd/messages/${action}${queryString({ queue })}`, JSON.stringify(request), undefined, signal);
   await readLines(response, (/** @type {Progress | {message?: import('./message.js').Message}} */ line, text) => {
-    if ('examined' in line) report(totals = describe(action, line));
+    if ('examined' in line) report(totals = describe(action, line), line);
     else each?.(line, text);
   });
   return totals;
 }
 
-/** @param {Selection} s */
-function scope(s) {
-  if ('messages' in s) return `the ${count(s.messages.length, 'selected message')}`;
-  return s.text ? `all messages that contain “${s.text}”` : 'all messages';
+/** @param {Selection} selection */
+const sizeOf = ({ request }) => ('messages' in request ? request.messages.length : request.limit);
+
+/** @param {string} verb @param {string} queue @param {Selection} s */
+const wording = (verb, queue, s) => ({
+  title: `${verb} ${s.scope === 'all' ? `all ${count(sizeOf(s), 'message')}` : count(sizeOf(s), `${s.scope} message`)} on ${queue}`,
+  verb: `${verb} ${count(sizeOf(s), 'message')}`,
+});
+
+/** @param {Selection} selection */
+const laterMessages = ({ request }) => 'all' in request && h('p', {}, 'Messages that have arrived since they were counted stay on the queue.');
+
+/**
+ * All attempts in one dialog share its number.
+ * @param {'move' | 'retry' | 'delete'} action @param {string} queue @param {Selection} selection @param {HTMLInputElement} [to]
+ * @returns {import('./dialog.js').Action['run']}
+ */
+function remove(action, queue, { request, onRemoved }, to) {
+  let removed = 0;
+  return async (report, signal) => {
+    const earlier = removed, rest = 'all' in request ? { ...request, limit: request.limit - removed } : request;
+    let failed = 0;
+    const totals = await runBulk(action, queue, { ...rest, to: to?.value.trim() }, (text, progress) => {
+      removed = earlier + progress.done;
+      failed = progress.failed;
+      report(text);
+    }, signal);
+    if (!failed) onRemoved?.();
+    return totals;
+  };
 }
 
 /** @param {string} queue @param {Selection} selection @returns {import('./dialog.js').Action['run']} */
-const download = (queue, selection) => async (report, signal) => {
+const download = (queue, { request }) => async (report, signal) => {
   /** @type {string[]} */
   const lines = [];
   let size = 0;
-  const totals = await runBulk('download', queue, selection, report, signal, (_, text) => {
+  const totals = await runBulk('download', queue, request, report, signal, (_, text) => {
     if ((size += text.length) > MAX_DOWNLOAD) throw new Error('The download is larger than 256 MiB. Select fewer messages, or use dmpmqmsg.');
     lines.push(`${text}\n`);
   });
@@ -55,29 +90,46 @@ const download = (queue, selection) => async (report, signal) => {
 };
 
 /** @param {string} queue @param {Selection} selection */
-export const askRetry = (queue, selection) => ask(
-  { title: `Retry ${scope(selection)} on ${queue}`, verb: 'Retry', run: (...args) => runBulk('retry', queue, selection, ...args) },
-  h('p', {}, 'Each message moves to the destination in its dead-letter header. One that fails again stays here.'));
+export const askRetry = (queue, selection) => ask({ ...wording('Retry', queue, selection), run: remove('retry', queue, selection) },
+  h('p', {}, 'Each message moves to the destination in its dead-letter header. One that fails again stays here.'), laterMessages(selection));
 
 /** @param {string} queue @param {Selection} selection */
 function askMove(queue, selection) {
   const to = h('input', { required: true, 'aria-label': 'Destination queue', placeholder: 'Destination queue', spellcheck: 'false' });
-  ask({ title: `Move ${scope(selection)} on ${queue}`, verb: 'Move', run: (...args) => runBulk('move', queue, { ...selection, to: to.value.trim() }, ...args) },
-    to, h('p', {}, 'The messages keep their order, identifiers, headers and context. The move stops at the first one that cannot be put.'));
+  ask({ ...wording('Move', queue, selection), run: remove('move', queue, selection, to) }, to,
+    h('p', {}, 'The messages keep their order, identifiers, headers and context. The move stops at the first one that cannot be put.'),
+    laterMessages(selection));
 }
 
 /** @param {string} queue @param {Selection} selection */
-const askDelete = (queue, selection) => ask({
-  title: `Delete ${scope(selection)} on ${queue}`, verb: 'Delete',
-  warning: `Deleted messages cannot be recovered.${'all' in selection ? ' Messages that arrive meanwhile may be deleted too.' : ''}`,
-  run: (...args) => runBulk('delete', queue, selection, ...args),
-});
+const askDelete = (queue, selection) => ask(
+  { ...wording('Delete', queue, selection), warning: 'Deleted messages cannot be recovered.', run: remove('delete', queue, selection) },
+  laterMessages(selection));
 
 /** @param {string} queue @param {Selection} selection */
-const askDownload = (queue, selection) => ask({ title: `Download ${scope(selection)} on ${queue}`, verb: 'Download', run: download(queue, selection) },
+const askDownload = (queue, selection) => ask({ ...wording('Download', queue, selection), run: download(queue, selection) },
   h('p', {}, 'The file has one line of JSON for each message, with its descriptor, properties and data. The messages stay on the queue.'));
 
-/** @param {string} queue @param {() => Selection} selection */
-export const bulkButtons = (queue, selection) =>
-  Object.entries({ Download: askDownload, Move: askMove, Retry: askRetry, Delete: askDelete })
-    .map(([label, open]) => button(`${label}…`, () => open(queue, selection())));
+/** The buttons for one kind of selection. Each acts on the selection that its label states. */
+export class BulkButtons {
+  /** @type {Selection | undefined} */
+  #selection;
+  #buttons;
+
+  /** @param {string} queue */
+  constructor(queue) {
+    this.#buttons = Object.entries({ Download: askDownload, Move: askMove, Retry: askRetry, Delete: askDelete })
+      .map(([verb, open]) => ({ verb, element: button(verb, () => this.#selection && open(queue, this.#selection)) }));
+    this.elements = this.#buttons.map(b => b.element);
+  }
+
+  /** Without a selection, or with an empty one, they do nothing. @param {Selection | undefined} selection */
+  show(selection) {
+    const s = this.#selection = selection && sizeOf(selection) > 0 ? selection : undefined;
+    const what = !s ? '' : s.scope === 'all' ? ` all ${number(sizeOf(s))}` : ` ${number(sizeOf(s))} ${s.scope}`;
+    for (const { verb, element } of this.#buttons) {
+      element.textContent = `${verb}${what}…`;
+      element.ariaDisabled = String(!s);
+    }
+  }
+}

@@ -1,37 +1,100 @@
 // Builds MQSC commands, shows them and runs them.
-import { ApiError, mqscPath, send } from './api.js';
+import { ApiError, display, mqscPath, send } from './api.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
+import { count, number } from './format.js';
+
+/** @typedef {{name?: string, id?: string}} Subscription */
+
+const SHOWN_COMMANDS = 8;
 
 /** @param {string} text */
 export const quote = text => `'${text.replaceAll("'", "''")}'`;
 
 /**
  * Runs one command. It is not sent as a script, so no value can start a second one.
- * @param {string} command @returns {Promise<string>} The queue manager's reply.
+ * @param {string} command
+ * @param {{limit: number, used: number}} [discards] The queue manager refuses to discard more messages than are left of the limit.
+ * @returns {Promise<string>} The queue manager's reply.
  */
-export async function runCommand(command) {
+export async function runCommand(command, discards = { limit: 0, used: 0 }) {
   if (/\p{Cc}/u.test(command)) throw new ApiError('MQSC cannot express a name or value with a line break or another control character.', 400);
-  /** @type {{overallCompletionCode: number, commandResponse: {text?: string[]}[]}} */
-  const reply = await (await send('POST', mqscPath(), JSON.stringify({ type: 'runCommand', parameters: { command } }))).json();
+  const request = { type: 'runCommand', parameters: { command }, maxDiscard: Math.max(0, discards.limit - discards.used) };
+  /** @type {{overallCompletionCode: number, commandResponse: {text?: string[]}[], discarded?: number}} */
+  const reply = await (await send('POST', mqscPath(), JSON.stringify(request))).json();
+  discards.used += reply.discarded ?? 0;
   const text = reply.commandResponse.flatMap(part => part.text ?? []).join('\n');
   if (reply.overallCompletionCode === 2) throw new ApiError(text, 400);
   return text;
 }
 
 /**
+ * Shows commands and offers to run them. The user can raise the number of messages that they may discard, since more may keep arriving.
+ * @param {{title: string, warning?: string, then?: string, discards?: number}} action Without discards, they may discard none.
+ * @param {string[]} commands
+ */
+export function askCommands({ discards, ...action }, commands) {
+  const limit = h('input', { type: 'number', min: 0, max: 999999999, required: true, value: discards ?? 0 });
+  const budget = { limit: 0, used: 0 };
+  let done = 0; // a second attempt continues with the command that failed
+  /** @type {import('./dialog.js').Action['run']} */
+  const run = async (report, cancelled) => {
+    budget.limit = limit.valueAsNumber;
+    limit.readOnly = true;
+    try {
+      if (commands.length === 1) return await runCommand(commands[0], budget);
+      for (; done < commands.length && !cancelled.aborted; done++) {
+        report(`${number(done)} of ${number(commands.length)} done`);
+        await runCommand(commands[done], budget);
+      }
+      return `Ran ${count(done, 'command')}.`;
+    } catch (error) {
+      limit.readOnly = false;
+      throw error;
+    }
+  };
+  const verb = () => (discards === undefined ? 'Run' : `Run and discard up to ${count(limit.valueAsNumber || 0, 'message')}`);
+  const submit = ask({ ...action, verb: verb(), run }, h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
+    commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`),
+    discards !== undefined && h('label', {}, 'Refuse if there are more messages than ', limit));
+  limit.oninput = () => (submit.textContent = verb());
+}
+
+/**
  * A button that shows a command and offers to run it. It has no handler of its own, so it may be inside a part that refreshes.
  * @param {string} label @param {string} command
- * @param {{warning?: string, then?: string}} [options] warning says what is destroyed, and then is the page to open afterwards.
+ * @param {object} [options]
+ * @param {string} [options.warning] What is destroyed.
+ * @param {string} [options.then] The page to open afterwards.
+ * @param {number} [options.discards] How many messages are discarded, or
+ * @param {Subscription} [options.subscription] whose messages are.
  */
-export const commandButton = (label, command, { warning, then } = {}) =>
-  h('button', { type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then }, label);
+export const commandButton = (label, command, { warning, then, discards, subscription } = {}) => h('button', {
+  type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then, 'data-discards': discards,
+  'data-subscription': subscription && JSON.stringify(subscription),
+}, label);
+
+/**
+ * Returns the depth of a subscription's managed queue, 0 if the user cannot display that, or nothing if it has another queue.
+ * @param {Subscription} subscription
+ */
+async function backlogOf({ name, id }) {
+  try {
+    const [row] = (await display('sub', name, id ? { subid: id } : {}, ['dest', 'destclas'])).filter(r => id || r.sub === name?.trim());
+    if (row?.destclas === 'PROVIDED') return undefined;
+    return row ? Number((await display('qlocal', row.dest, {}, ['curdepth']))[0]?.curdepth ?? 0) : 0;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return 0; // the refusal of the command gives the number
+  }
+}
 
 /** @param {MouseEvent} event */
-export function onCommandButton({ target }) {
+export async function onCommandButton({ target }) {
   if (!(target instanceof HTMLButtonElement) || target.dataset.command === undefined) return;
-  const { command, warning, then } = target.dataset;
-  ask({ title: target.textContent ?? '', verb: 'Run', warning, then, run: () => runCommand(command) }, h('pre', { class: 'command' }, command));
+  const { command, warning, then, discards, subscription } = target.dataset, title = target.textContent ?? '';
+  const counted = subscription ? await backlogOf(JSON.parse(subscription)) : discards === undefined ? undefined : Number(discards);
+  askCommands({ title, warning, then, discards: counted }, [command]);
 }
 
 /** @param {string} name */
@@ -49,4 +112,4 @@ export const stopChannel = name => commandButton('Stop channel', `STOP CHANNEL($
 
 /** @param {string} id */
 export const closeConnection = id => commandButton('Close connection', `STOP CONN(${id.slice(-16)})`,
-  { warning: 'The application is disconnected, and its unit of work is backed out.' });
+  { warning: 'The application is disconnected, and its unit of work is backed out. Its temporary queues are deleted.' });

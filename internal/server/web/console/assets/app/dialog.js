@@ -12,7 +12,10 @@ import { bar, button } from './widgets.js';
  * @property {(report: (progress: string) => void, cancelled: AbortSignal) => Promise<string>} run Returns the result.
  */
 
-/** Closing the dialog cancels a running action. @param {Action} action @param {import('./dom.js').Child[]} content */
+/**
+ * Closing the dialog cancels a running action.
+ * @param {Action} action @param {import('./dom.js').Child[]} content @returns {HTMLButtonElement} The button that runs it.
+ */
 export function ask({ title, verb, warning, then, repeatable, run }, ...content) {
   const status = h('p', { role: 'status', class: 'notice' }), problem = h('p', { role: 'alert', class: 'notice' });
   const submit = h('button', { class: warning ? 'primary danger' : 'primary' }, verb), close = button('Cancel', () => dialog.close());
@@ -50,4 +53,5 @@ export function ask({ title, verb, warning, then, repeatable, run }, ...content)
   document.body.append(dialog);
   dialog.showModal();
   if (warning) close.focus();
+  return submit;
 }

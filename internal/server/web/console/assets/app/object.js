@@ -128,10 +128,11 @@ async function alterForm(kind, name, id, chosen) {
   const channelTable = kind === 'channel' ? ` CHLTABLE(${type === 'CLNTCONN' ? 'CLNTTBL' : 'QMGRTBL'})` : '';
   const remove = kind !== 'qmgr' && commandButton('Delete', `DELETE ${subscription || identity(kind, name, undefined)}${channelTable}`, {
     warning: deletionWarning(kind, row.qsgdisp),
+    subscription: kind === 'sub' ? { id: row.subid } : undefined,
     then: `#objects${queryString({ kind })}`,
   });
   const save = () => submit(`ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, fields, undefined);
-  const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, type) ?? [], remove),
+  const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, row) ?? [], remove),
     ...fieldGroups(type ?? kind, fields));
   element.className = 'stack';
   return element;

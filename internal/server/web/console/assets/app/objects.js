@@ -2,6 +2,7 @@
 import { display, queryString } from './api.js';
 import { commandButton, quote, startChannel, stopChannel } from './command.js';
 import { update } from './dom.js';
+import { count } from './format.js';
 import { Pager } from './pager.js';
 import { bar, filters, link, searchBox, select, stack, table } from './widgets.js';
 
@@ -13,19 +14,23 @@ import { bar, filters, link, searchBox, select, stack, table } from './widgets.j
  * @property {string[]} columns
  * @property {string} [typeKey] The attribute that decides which others there are, and
  * @property {string[]} [types] its values.
- * @property {(name: string, type?: string) => Node[]} [controls]
+ * @property {(name: string, row: Row) => Node[]} [controls]
  */
 
 /** @param {string} object @returns {(name: string) => Node[]} */
 const startAndStop = object => name => [commandButton('Start', `START ${object}(${quote(name)})`),
   commandButton('Stop', `STOP ${object}(${quote(name)})`, { warning: 'It stays stopped until it is started again.' })];
 
-/** @param {string} name */
-export const clearQueue = name => commandButton('Clear', `CLEAR QLOCAL(${quote(name)})`, { warning: 'All messages on the queue are deleted.' });
+/** @param {string} name @param {number} depth */
+export const clearQueue = (name, depth) => commandButton(`Clear ${count(depth, 'message')}`, `CLEAR QLOCAL(${quote(name)})`,
+  { warning: 'All messages on the queue are deleted.', discards: depth });
 
 /** @type {Record<string, Kind>} By MQSC keyword. */
 export const KINDS = {
-  qlocal: { label: 'Local queues', key: 'queue', columns: ['curdepth', 'descr'], controls: name => [link('queue', { name }, 'Messages'), clearQueue(name)] },
+  qlocal: {
+    label: 'Local queues', key: 'queue', columns: ['curdepth', 'descr'],
+    controls: (name, row) => [link('queue', { name }, 'Messages'), clearQueue(name, Number(row.curdepth) || 0)],
+  },
   qalias: { label: 'Alias queues', key: 'queue', columns: ['target', 'descr'] },
   qremote: { label: 'Remote queues', key: 'queue', columns: ['rname', 'rqmname', 'descr'] },
   qmodel: { label: 'Model queues', key: 'queue', columns: ['deftype', 'descr'] },
@@ -34,7 +39,7 @@ export const KINDS = {
   channel: {
     label: 'Channels', key: 'channel', columns: ['chltype', 'conname', 'descr'], typeKey: 'chltype',
     types: ['SVRCONN', 'SDR', 'RCVR', 'SVR', 'RQSTR', 'CLUSSDR', 'CLUSRCVR', 'CLNTCONN', 'AMQP', 'MQTT'],
-    controls: (name, type) => (type === 'CLNTCONN' ? [] : [startChannel(name), stopChannel(name)]),
+    controls: (name, row) => (row.chltype === 'CLNTCONN' ? [] : [startChannel(name), stopChannel(name)]),
   },
   listener: { label: 'Listeners', key: 'listener', columns: ['port', 'control', 'descr'], controls: startAndStop('LISTENER') },
   service: { label: 'Services', key: 'service', columns: ['startcmd', 'descr'], controls: startAndStop('SERVICE') },

@@ -1,6 +1,6 @@
 // One queue: its state, its applications and its messages.
 import { display, get } from './api.js';
-import { askRetry } from './bulk.js';
+import { askRetry, markQueue } from './bulk.js';
 import { changeList } from './changes.js';
 import { diagnose, loadErrors, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
@@ -18,18 +18,23 @@ import { bar, stack, table } from './widgets.js';
 
 /** @param {View} view */
 export function queueView(view) {
-  const name = view.params.get('name') ?? '';
-  view.show(name, bar(putButton(name), explainButton('queue', name), clearQueue(name), objectLink('qlocal', name, 'Attributes')),
-    state(view, name), messageList(view, name), handles(view, name), changeList(view, name));
+  const name = view.params.get('name') ?? '', clear = h('span');
+  view.show(name, bar(putButton(name), explainButton('queue', name), clear, objectLink('qlocal', name, 'Attributes')),
+    state(view, name, clear), messageList(view, name), handles(view, name), changeList(view, name));
 }
 
-/** @param {View} view @param {string} name */
-function state(view, name) {
+/** @param {View} view @param {string} name @param {HTMLElement} clear Receives the button that clears the queue. */
+function state(view, name, clear) {
   const element = stack(), traffic = new Traffic();
   /** @type {Set<string>} */
   const denied = new Set();
+  let shownDepth = 0;
+  const retryAll = async () => {
+    const limit = shownDepth, { depth, mark } = await markQueue(name);
+    askRetry(name, { scope: 'all', request: { all: true, limit: Math.min(limit, depth), before: mark } });
+  };
   element.addEventListener('click', ({ target }) => {
-    if (target instanceof HTMLElement && 'retry' in target.dataset) askRetry(name, { all: true, text: '' });
+    if (target instanceof HTMLElement && 'retry' in target.dataset) view.attempt(retryAll);
   });
   view.poll(async () => {
     await traffic.loadHistory({ name });
@@ -39,7 +44,9 @@ function state(view, name) {
     await loadErrors(name, senders ?? []);
     return () => {
       const q = page.queues.find(queue => queue.name === name);
+      update(clear, q && clearQueue(name, q.depth));
       if (!q) return update(element);
+      shownDepth = q.depth;
       traffic.add(page);
       const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
         sizeText(q), readElsewhere(q)];

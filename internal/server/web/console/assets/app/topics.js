@@ -169,7 +169,7 @@ const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor
 /** @param {Subscription} s @param {boolean} frees Deleting it can free its topic. */
 const subscription = (s, frees) => withCommand(`${visible(s.filter)} (${subscriptionUse(s)})`,
   frees && s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
-    { warning: 'The subscription is deleted, with the publications on its managed queue.' }));
+    { warning: 'The subscription is deleted, with the publications on its managed queue.', subscription: { name: s.name } }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
 function topicCard({ self: u }) {
@@ -180,7 +180,7 @@ function topicCard({ self: u }) {
       commandButton('Delete topic object', `DELETE TOPIC(${quote(u.object)})`, { warning: 'The definition is deleted.' }))],
     ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
       !wildcard && commandButton('Clear publication', `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`,
-        { warning: 'New subscribers will no longer receive it.' }))],
+        { warning: 'New subscribers will no longer receive it.', discards: 1 }))],
     ['Subscriptions', holders(u.subscriptions?.map(s => subscription(s, !u.children)), u.subscribers)],
     ['Publishers', holders(publishers, u.publishers)],
     ['Child topics', !!u.children && number(u.children)],
