@@ -41,4 +41,4 @@ func RecoverSecret(stored string) (string, error) {
 }
 
 // IsHashOf reports whether a stored password is a hash of secret.
-func IsHashOf(stored, secret string) bool { return new(Users).verify(stored, secret) }
+func IsHashOf(stored, secret string) bool { return matchesHash("", stored, secret) }

@@ -2,20 +2,15 @@ package auth
 
 import (
 	"bytes"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
-	"sync"
 
 	"golang.org/x/crypto/argon2"
-
-	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Cost of a password's hash: the lower of the two settings that OWASP gives for Argon2id, so that many clients can
@@ -37,8 +32,6 @@ const (
 	// MaxPassword bounds a password, MinPassword a new one.
 	MaxPassword = 256
 	MinPassword = 8
-
-	maxKnown = 4096 // passwords known to be right
 )
 
 // usersHead is the first line of a users file.
@@ -53,23 +46,19 @@ type User struct {
 
 // Users is the password file of a queue manager. The table does not change once it is in use; Check may be called by many.
 type Users struct {
-	byName map[string]*User
-
-	hashing chan struct{}
-	mu      invariants.Mutex
-	key     [32]byte // of this process
-	known   map[[32]byte]struct{}
-
-	hashed func(*hashCost) // for tests: called for each hash that is computed
+	byName  map[string]*User
+	checker *checker
 }
 
 // NewUsers makes an empty table.
-func NewUsers() *Users {
-	u := &Users{byName: map[string]*User{}, hashing: make(chan struct{}, maxHashing), known: map[[32]byte]struct{}{}}
-	if _, err := rand.Read(u.key[:]); err != nil {
-		panic(err) // documented never to fail
-	}
-	return u
+func NewUsers() *Users { return &Users{byName: map[string]*User{}, checker: newChecker()} }
+
+// Succeed prepares a table to replace another: the two share the limit on hashes, and unchanged passwords stay cached.
+func (u *Users) Succeed(previous *Users) { u.checker = previous.checker }
+
+// Equal reports whether two tables have the same users, passwords and groups.
+func (u *Users) Equal(other *Users) bool {
+	return maps.EqualFunc(u.byName, other.byName, func(a, b *User) bool { return a.Version() == b.Version() })
 }
 
 // ParseUsers reads a users file.
@@ -190,67 +179,6 @@ func ValidUser(name string) error {
 	return nil
 }
 
-// nobody is hashed for users that there are not, so that the time tells nothing.
-var nobody = sync.OnceValue(func() string {
-	h, err := newHash("nobody has this password")
-	if err != nil {
-		panic(err)
-	}
-	return h
-})
-
-// Check reports whether a password is the user's. It takes the same time for a wrong password and an unknown user. What
-// was right once is known at once from then on, by a code that is worth nothing outside of this process.
-func (u *Users) Check(name, password string) bool {
-	if len(password) > MaxPassword {
-		password = password[:MaxPassword]
-		name = "" // no user has such a password
-	}
-	w, hash := u.byName[name], nobody()
-	if w != nil {
-		hash = w.hash
-	}
-	code := u.code(hash, password)
-	if w != nil && u.knows(code) {
-		return true
-	}
-	ok := u.verifyInTurn(hash, password) && w != nil
-	if ok {
-		u.learn(code)
-	}
-	return ok
-}
-
-// verifyInTurn is verify, for at most maxHashing at a time.
-func (u *Users) verifyInTurn(hash, password string) bool {
-	u.hashing <- struct{}{}
-	defer func() { <-u.hashing }()
-	return u.verify(hash, password)
-}
-
-func (u *Users) knows(code [32]byte) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	_, known := u.known[code]
-	return known
-}
-
-func (u *Users) learn(code [32]byte) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if len(u.known) >= maxKnown {
-		clear(u.known)
-	}
-	u.known[code] = struct{}{}
-}
-
-func (u *Users) code(hash, password string) (c [32]byte) {
-	h := hmac.New(sha256.New, u.key[:])
-	fmt.Fprintf(h, "%d:%s:%s", len(hash), hash, password)
-	h.Sum(c[:0])
-	return c
-}
-
 // newHash is in the PHC string format.
 func newHash(password string) (string, error) {
 	salt := make([]byte, saltLen)
@@ -287,18 +215,6 @@ func parseHash(s string) (c hashCost, sum []byte, err error) {
 		return c, nil, fmt.Errorf("the hash is damaged")
 	}
 	return c, sum, nil
-}
-
-func (u *Users) verify(hash, password string) bool {
-	c, sum, err := parseHash(hash)
-	if err != nil {
-		return false
-	}
-	if u.hashed != nil {
-		u.hashed(&c)
-	}
-	got := argon2.IDKey([]byte(password), c.salt, c.time, c.memory, c.threads, uint32(len(sum)))
-	return subtle.ConstantTimeCompare(got, sum) == 1
 }
 
 // SameHash reports whether the password has not been set between two versions of a user.

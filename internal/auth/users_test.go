@@ -2,11 +2,19 @@ package auth
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 )
+
+func isRight(u *Users, name, password string) bool {
+	right, _ := u.Check(context.Background(), name, password) // only the context can cause an error
+	return right
+}
 
 func TestUsersFile(t *testing.T) {
 	u := NewUsers()
@@ -34,14 +42,14 @@ func TestUsersFile(t *testing.T) {
 	}{{"app", canary, true}, {"app", canary, true}, {"app", canary + "x", false}, {"app", "", false}, {"admin", canary, false},
 		{"APP", canary, false}, {"eve", "nobody has this password", false}, {"", canary, false},
 		{"app", canary + strings.Repeat("x", MaxPassword), false}} {
-		if got := r.Check(c.user, c.password); got != c.want {
+		if got := isRight(r, c.user, c.password); got != c.want {
 			t.Errorf("%s with %d characters: %v", c.user, len(c.password), got)
 		}
 	}
 	if !bytes.Equal(r.Format(), file) {
 		t.Error("reading and writing changes the file")
 	}
-	if !r.Delete("app") || r.Delete("app") || r.Check("app", canary) {
+	if !r.Delete("app") || r.Delete("app") || isRight(r, "app", canary) {
 		t.Error("delete")
 	}
 }
@@ -75,9 +83,8 @@ func TestUsersWork(t *testing.T) {
 		memory, time uint32
 	}
 	did := func(user, password string) (w work) {
-		u.hashed = func(c *hashCost) { w.n, w.memory, w.time = w.n+1, c.memory, c.time }
-		defer func() { u.hashed = nil }()
-		if u.Check(user, password) {
+		defer ObserveHashes(func(h Hashing) { w.n, w.memory, w.time = w.n+1, h.Memory, h.Time })()
+		if isRight(u, user, password) {
 			t.Fatal(user)
 		}
 		return w
@@ -91,9 +98,9 @@ func TestUsersWork(t *testing.T) {
 	}
 	var wg sync.WaitGroup
 	for range 10 {
-		wg.Go(func() { u.Check("app", "wrong again") })
+		wg.Go(func() { isRight(u, "app", "wrong again") })
 	}
-	if !u.Check("app", "the password") {
+	if !isRight(u, "app", "the password") {
 		t.Error("the right password")
 	}
 	wg.Wait()
@@ -133,20 +140,20 @@ func TestHashesAtATime(t *testing.T) {
 		if err := u.Set("app", "the password", nil); err != nil {
 			t.Fatal(err)
 		}
-		u.Check("app", "wrong") // the hash of nobody is made
-		u.hashed = func(*hashCost) { panic("not to be") }
+		isRight(u, "app", "wrong") // the hash of nobody is made
+		defer ObserveHashes(func(Hashing) { panic("not to be") })()
 		for range maxHashing {
 			func() {
 				defer func() { _ = recover() }()
-				u.Check("app", "wrong")
+				isRight(u, "app", "wrong")
 			}()
 		}
 		const n = 8
 		begun, goOn := make(chan bool, n), make(chan bool)
-		u.hashed = func(*hashCost) { begun <- true; <-goOn }
+		ObserveHashes(func(Hashing) { begun <- true; <-goOn })
 		var wg sync.WaitGroup
 		for range n {
-			wg.Go(func() { u.Check("app", "wrong") })
+			wg.Go(func() { isRight(u, "app", "wrong") })
 		}
 		for range maxHashing {
 			<-begun
@@ -159,5 +166,47 @@ func TestHashesAtATime(t *testing.T) {
 		}
 		close(goOn)
 		wg.Wait()
+	})
+}
+
+func TestWaitingLoginsNeedNoHash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := NewUsers()
+		if err := u.Set("device", "the password", nil); err != nil {
+			t.Fatal(err)
+		}
+		var hashes atomic.Int32
+		proceed := make(chan struct{})
+		defer ObserveHashes(func(Hashing) { hashes.Add(1); <-proceed })()
+		var wg sync.WaitGroup
+		for range 100 {
+			wg.Go(func() {
+				if !isRight(u, "device", "the password") {
+					t.Error("a device was refused")
+				}
+			})
+		}
+		synctest.Wait()
+		gone, hangUp := context.WithCancel(t.Context())
+		for range 100 {
+			wg.Go(func() {
+				if right, err := u.Check(gone, "device", "a guess"); right || !errors.Is(err, ErrNotChecked) {
+					t.Errorf("an abandoned login: %v, %v", right, err)
+				}
+			})
+		}
+		synctest.Wait()
+		hangUp()
+		close(proceed)
+		wg.Wait()
+
+		reloaded, err := ParseUsers(u.Format())
+		if err != nil {
+			t.Fatal(err)
+		}
+		reloaded.Succeed(u)
+		if !isRight(reloaded, "device", "the password") || hashes.Load() != maxHashing {
+			t.Errorf("%d hashes, want %d", hashes.Load(), maxHashing)
+		}
 	})
 }

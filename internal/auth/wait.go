@@ -3,7 +3,8 @@ package auth
 import "context"
 
 // The rule for established work is that only the call that needs an answer from the directory waits for it. Every such wait
-// goes through Await, so that a goroutine that also serves others can pass them on first.
+// goes through Await, so that a goroutine that also serves others can pass them on first. So does the wait for a turn to
+// hash a password, during which a protocol can watch for the end of its client.
 
 // WaitPolicy runs wait once that delays no other work. If it cannot arrange this, it returns false without running wait.
 type WaitPolicy func(wait func()) bool

@@ -73,7 +73,7 @@ func (up *startup) devSetup() (*dev, error) {
 	}
 	change := map[string]string{}
 	for name, p := range given {
-		if _, ok := users.Find(name); !ok || !users.Check(name, p) {
+		if right, _ := users.Check(context.Background(), name, p); !right { // it fails only while others use the table
 			change[name] = p
 		}
 	}

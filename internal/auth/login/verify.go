@@ -43,8 +43,10 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		return s.verifySystem(ctx, c)
 	}
 	user, notInFile := fileLogin(s.Users, c.User)
-	right := s.Users.Check(c.User, c.Password) // takes as long for an unknown user
+	right, err := s.Users.Check(ctx, c.User, c.Password) // takes as long for an unknown user
 	switch {
+	case err != nil:
+		return Login{}, err
 	case notInFile != nil:
 		return Login{}, fmt.Errorf("%w; add the user with qmgrd user add, or accept operating system passwords with PasswordSocket "+
 			"in the Security stanza of qm.ini", notInFile)

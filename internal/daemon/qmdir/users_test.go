@@ -27,7 +27,10 @@ func TestUsersFile(t *testing.T) {
 		t.Error("a bad name was taken")
 	}
 	u, err := ReadUsers(dir)
-	if err != nil || !u.Check("app", "the password") || len(u.List()) != 1 {
+	if err != nil {
+		t.Fatal(err)
+	}
+	if right, err := u.Check(t.Context(), "app", "the password"); !right || len(u.List()) != 1 {
 		t.Fatal(u, err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, ".users-*")); len(left) != 0 {

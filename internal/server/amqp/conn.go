@@ -60,6 +60,7 @@ type conn struct {
 
 	received, sent atomic.Int64
 
+	input     portchannel.Input
 	in        codec.Reader
 	opened    bool     // the open frame has been sent
 	releases  []func() // what the login has acquired
@@ -95,6 +96,7 @@ func newConn(e *Engine, ch *portchannel.Channel, d *objdef.Def, nc net.Conn) *co
 	}
 	c.host, _, _ = net.SplitHostPort(nc.RemoteAddr().String())
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	c.input.Conn = nc
 	c.in = codec.Reader{Source: c, MaxFrame: maxLoginFrameSize}
 	return c
 }
@@ -111,7 +113,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.ctx.Err() != nil { // checked after the deadline is set, which may have replaced that of abort
 		return 0, context.Cause(c.ctx)
 	}
-	return c.nc.Read(p)
+	return c.input.Read(p)
 }
 
 // deadline returns none if the channel has no idle timeout.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
@@ -166,7 +167,7 @@ func (c *conn) sendOpen(refused bool) {
 func (c *conn) identify(credentials access.Credentials) (err error) {
 	var passing bool
 	a := access.ClientAttempt{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Credentials: credentials}
-	if c.user, passing, err = c.e.Channels.Identify(c.ctx, c.nc, c.def, a); passing {
+	if c.user, passing, err = c.e.Channels.Identify(c.ctx, &c.input, c.in.HasUnread(), c.def, a); passing {
 		return c.postpone(err)
 	}
 	if err != nil {
@@ -204,10 +205,16 @@ func (c *conn) enter() error {
 	return nil
 }
 
-// refuse logs the cause, unless the queue manager has, and returns an error that carries the report for the client.
+// refuse logs and counts the cause, unless the queue manager has, and returns an error that carries the report for the client.
 func (c *conn) refuse(cause error, report *codec.Error) error {
 	if r, ok := errors.AsType[*portchannel.Refusal](cause); ok {
 		c.warn(r.ID, "was refused: %v", r.Err)
+		var code int32 = mqi.MQRC_CHANNEL_NOT_AVAILABLE
+		if report.Condition == codec.UnauthorizedAccess {
+			code = mqi.MQRC_NOT_AUTHORIZED
+		}
+		c.e.qm.Discards().Refused(discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: c.ch.Name,
+			Application: "a client"}, r.Error())
 	}
 	return fmt.Errorf("%w: %w", errRefused, report)
 }

@@ -43,6 +43,7 @@ type conn struct {
 
 	received, sent atomic.Int64
 
+	input     portchannel.Input
 	in        packet.Reader
 	arriving  int64     // of memory.arriving
 	arriveBy  time.Time // while that is not 0
@@ -60,6 +61,7 @@ func newConn(e *Engine, ch *portchannel.Channel, d *objdef.Def, nc net.Conn) *co
 	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), detached: make(chan struct{})}
 	c.host, _, _ = net.SplitHostPort(nc.RemoteAddr().String())
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	c.input.Conn = nc
 	c.in = packet.Reader{Source: c, Max: maxConnectSize, Reserve: c.reserve}
 	return c
 }
@@ -105,7 +107,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.ctx.Err() != nil { // checked after the deadline is set, which may have replaced that of abort
 		return 0, context.Cause(c.ctx)
 	}
-	return c.nc.Read(p)
+	return c.input.Read(p)
 }
 
 // deadline returns none if the client has no keep-alive.

@@ -99,7 +99,7 @@ func (c *conn) admit(hello *packet.Connect) error {
 	if hello.HasPassword {
 		a.Credentials = access.Credentials{Given: true, User: hello.User, Password: string(hello.Password)}
 	}
-	user, passing, err := c.e.Channels.Identify(c.ctx, c.nc, c.def, a)
+	user, passing, err := c.e.Channels.Identify(c.ctx, &c.input, c.in.HasPacket(), c.def, a)
 	if c.user = user; passing {
 		return c.refuse(err, errUnavailable)
 	} else if err != nil {

@@ -34,9 +34,16 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Err.Error() }
 
 // Identify decides as which user a client runs. Its id is a.ApplName. A login name counts only if its password is checked.
+// sentMore says that the caller has buffered further input, which is served even if the client has disconnected.
 // passing says that the client may try again. The caller logs a *Refusal.
-func (s *Set) Identify(ctx context.Context, nc net.Conn, d *objdef.Def, a access.ClientAttempt) (id auth.Identity, passing bool, err error) {
-	a.Channel, a.Addr = d.Name, nc.RemoteAddr().String()
+func (s *Set) Identify(ctx context.Context, in *Input, sentMore bool, d *objdef.Def, a access.ClientAttempt) (
+	id auth.Identity, passing bool, err error) {
+	if a.Given && !sentMore {
+		var release func()
+		ctx, release = in.untilHangUp(ctx)
+		defer release()
+	}
+	a.Channel, a.Addr = d.Name, in.Conn.RemoteAddr().String()
 	rules := s.qm.Access().ConnAuth()
 	checksPasswords := rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone
 	if d.Yes("USECLTID") {
@@ -47,7 +54,7 @@ func (s *Set) Identify(ctx context.Context, nc net.Conn, d *objdef.Def, a access
 	if !objdef.Blank(d.Get("JAASCFG")) && !(a.Given && checksPasswords) {
 		return id, false, &Refusal{"AMQ5540E", errors.New("the channel has JAASCFG, so it needs a password, and a CONNAUTH that checks it")}
 	}
-	if id, err = s.gate.Identify(ctx, nc, &a); err == nil && s.qm.Access().ConnAuth() != rules {
+	if id, err = s.gate.Identify(ctx, in.Conn, &a); err == nil && s.qm.Access().ConnAuth() != rules {
 		return id, true, &Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")}
 	}
 	_, rc := mqi.Reason(err)

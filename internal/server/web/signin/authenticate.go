@@ -107,7 +107,11 @@ func (s *Service) loginFailed(r *http.Request, name string, cause error) {
 // passwordProblem tells an outage from a wrong password, and leaves the details to the log.
 func passwordProblem(cause error) *exchange.Problem {
 	if errors.Is(cause, auth.ErrUnavailable) {
-		p := exchange.Refuse("MQWB9124E", "the login cannot be checked, because the password service or the directory is unavailable")
+		why := "the password service or the directory is unavailable"
+		if errors.Is(cause, auth.ErrNotChecked) {
+			why = "too many others are waiting"
+		}
+		p := exchange.Refuse("MQWB9124E", "the login cannot be checked, because %s", why)
 		p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
 		return p
 	}

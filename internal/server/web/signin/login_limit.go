@@ -67,8 +67,13 @@ func (l *loginLimiter) attempt(ctx context.Context, remoteAddr, user string, by 
 			return 0, errors.New("earlier logins from this address are still being checked")
 		}
 	}
-	defer func() { b.end(user, by, l.clock.Now(), err != nil && !errors.Is(err, auth.ErrUnavailable)) }()
+	defer func() { b.end(user, by, l.clock.Now(), isFailure(err)) }()
 	return 0, check()
+}
+
+// isFailure includes a login that was abandoned: a right password is often cached, so the delay alone tells that a guess is wrong.
+func isFailure(err error) bool {
+	return err != nil && (!errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrNotChecked))
 }
 
 // begin starts a check, unless it returns a time or a channel to wait for.

@@ -68,6 +68,9 @@ func (r *Reader) HasFrame() bool {
 	return len(r.unread) >= FrameHeaderSize && uint64(binary.BigEndian.Uint32(r.unread)) <= uint64(len(r.unread))
 }
 
+// HasUnread reports whether anything is buffered.
+func (r *Reader) HasUnread() bool { return len(r.unread) > 0 }
+
 // Next reads a frame. It checks the declared size before it reads the content.
 func (r *Reader) Next() (f Frame, err error) {
 	if err := r.fill(FrameHeaderSize); err != nil {
