@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,6 +72,7 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 		}
 	} else {
 		l, options.RequireLogin = tlsconfig.NewListener(l, config), true
+		options.ConnState = d.countFailedHandshake
 		d.log.Info().Str("address", d.httpAddr).Msgf("serving HTTPS on %s", d.httpAddr)
 		if len(d.qm.Access().Users().List()) == 0 && d.qm.Access().DirectoryStatus() == "INACTIVE" && d.cfg.PasswordSocket == "" {
 			d.log.Warn().Msg("no user can log in over HTTPS yet; create one with qmgrd user add")
@@ -78,6 +80,16 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	}
 	d.serveHTTP("http", web.New(options), l)
 	return nil
+}
+
+// countFailedHandshake ignores the generated certificate, because a browser abandons handshakes with it even after its user has accepted it.
+func (d *daemon) countFailedHandshake(c net.Conn, state http.ConnState) {
+	if state != http.StateClosed || !d.security.keys.Loaded() {
+		return
+	}
+	if err := tlsconfig.HandshakeError(c); err != nil {
+		d.qm.Access().CountFailedHandshake("HTTPS", c.RemoteAddr(), err)
+	}
 }
 
 // serveHTTP runs a server from the end of the start until the daemon stops.

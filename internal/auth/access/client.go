@@ -171,6 +171,16 @@ func (ctl *Control) countRefusal(channel, application, user string, o *auth.Outc
 	}
 }
 
+// CountFailedHandshake adds a peer that has begun TLS to the recent refusals. port names its channel or listener.
+func (ctl *Control) CountFailedHandshake(port string, peer net.Addr, cause error) {
+	if ctl.opt.Ledger == nil || errors.Is(cause, net.ErrClosed) { // the queue manager has closed the socket
+		return
+	}
+	d := discard.Decision{Reason: discard.TLSFailed, Code: mqi.MQRC_SSL_INITIALIZATION_ERROR, Call: "MQCONN", Object: port,
+		Application: "a client"}
+	ctl.opt.Ledger.Refused(d, fmt.Sprintf("handshake with %s: %v", host(peer.String()), cause))
+}
+
 func (ctl *Control) refusalLog(a *ClientAttempt, id, user string, warn bool) *zerolog.Event {
 	if warn {
 		id = id[:len(id)-1] + "W"

@@ -8,12 +8,15 @@ import (
 
 // Hello undoes the edit of a ClientHello by which a TLS 1.3 suite is selected (preferSuite). If the server asks for
 // another curve, crypto/tls reads a second ClientHello and requires it to equal the first.
-type Hello struct{ edited, original []uint16 }
+type Hello struct {
+	edited, original []uint16
+	received         bool
+}
 
 // Watch wraps the configuration of one inbound connection.
 func (h *Hello) Watch(config *tls.Config) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		h.edited, h.original = hello.CipherSuites, slices.Clone(hello.CipherSuites)
+		h.edited, h.original, h.received = hello.CipherSuites, slices.Clone(hello.CipherSuites), true
 		return config.GetConfigForClient(hello)
 	}}
 }
@@ -22,7 +25,7 @@ func (h *Hello) Watch(config *tls.Config) *tls.Config {
 func (h *Hello) Restore() {
 	if h.edited != nil {
 		copy(h.edited, h.original)
-		*h = Hello{}
+		h.edited, h.original = nil, nil
 	}
 }
 
@@ -41,6 +44,19 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	conn := &helloConn{Conn: nc}
 	return tls.Server(conn, conn.Watch(l.config)), nil
+}
+
+// HandshakeError returns why the handshake of a closed connection from NewListener failed. It is nil if the peer sent no
+// ClientHello, as in a port check.
+func HandshakeError(closed net.Conn) error {
+	t, ok := closed.(*tls.Conn)
+	if !ok {
+		return nil
+	}
+	if below, ok := t.NetConn().(*helloConn); !ok || !below.received {
+		return nil
+	}
+	return t.Handshake() // it repeats its first result
 }
 
 type helloConn struct {

@@ -125,7 +125,8 @@ func TestDoorway(t *testing.T) {
 		t.Errorf("read %q %v", b, err)
 	}
 	nc.Close()
-	dial("\x16\x03\x01")
+	dial("\x16\x03\x01") // a stalled handshake holds up nobody either
+	dial(emptyClientHello)
 	nc, err = d.Accept()
 	if _, ok := nc.(*tls.Conn); !ok || err != nil {
 		t.Errorf("%T %v", nc, err)
@@ -143,12 +144,15 @@ func TestDoorway(t *testing.T) {
 	}
 }
 
+// emptyClientHello fails a handshake at once.
+const emptyClientHello = "\x16\x03\x01\x00\x04\x01\x00\x00\x00"
+
 // A port that is closed is done with when the last peer that came through it has gone, not before: each STOP LISTENER left a
 // goroutine behind for as long as the queue manager ran.
 func TestDoorwayEmpties(t *testing.T) {
 	d, addr, _ := doorOf(t)
 	peers := map[string]net.Conn{"plain": nil, "TLS": nil}
-	for name, first := range map[string]string{"plain": "TSH ", "TLS": "\x16\x03\x01"} {
+	for name, first := range map[string]string{"plain": "TSH ", "TLS": emptyClientHello} {
 		nc, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)

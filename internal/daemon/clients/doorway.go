@@ -12,11 +12,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/wire/coalesce"
 )
 
 const (
-	// firstByteTime is how long a peer may take until it sends anything.
+	// firstByteTime is how long a peer may take until it sends anything, and until it has completed a TLS handshake.
 	firstByteTime = 30 * time.Second
 	// tlsRecord is the first byte of a TLS handshake; a segment of the client protocol begins with a letter.
 	tlsRecord = 0x16
@@ -106,7 +107,12 @@ func (d *doorway) meet(nc net.Conn) {
 	d.wg.Go(func() {
 		stop := context.AfterFunc(d.ctx, func() { nc.Close() })
 		c, err := d.firstByte(nc)
-		if !stop() || err != nil {
+		ended := !stop()
+		if ended && err == nil {
+			c.Close()
+			return
+		}
+		if err != nil {
 			nc.Close() // a port check, or the end
 			d.c.early.Leave(ports.PairOf(nc.LocalAddr(), nc.RemoteAddr()))
 			d.leave()
@@ -120,16 +126,13 @@ func (d *doorway) meet(nc net.Conn) {
 	})
 }
 
-// firstByte tells TLS from plain.
+// firstByte tells TLS from plain, and starts it.
 func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
-	if err := nc.SetReadDeadline(d.c.clk.Now().Add(firstByteTime)); err != nil {
+	if err := nc.SetDeadline(d.c.clk.Now().Add(firstByteTime)); err != nil {
 		return nil, err
 	}
 	var b [1]byte
 	if _, err := io.ReadFull(nc, b[:]); err != nil {
-		return nil, err
-	}
-	if err := nc.SetReadDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
 	p := &begun{Conn: nc, first: b[:], early: d.c.early, left: sync.OnceFunc(func() {
@@ -137,10 +140,25 @@ func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
 		d.leave()
 	})}
 	d.c.open.add(nc)
+	var c net.Conn = p
 	if b[0] == tlsRecord {
-		return tls.Server(&coalesce.Conn{Conn: p}, p.hello.Watch(d.tlsConfig(p))), nil
+		c = d.startTLS(p)
 	}
-	return p, nil
+	_ = nc.SetDeadline(time.Time{}) // fails only if the socket is closed, which the next read reports
+	return c, nil
+}
+
+// startTLS runs the handshake, and counts a failure. The connection returns that error again to the protocol, which logs it.
+func (d *doorway) startTLS(p *begun) *tls.Conn {
+	t := tls.Server(&coalesce.Conn{Conn: p}, p.hello.Watch(d.tlsConfig(p)))
+	if err := t.Handshake(); err != nil {
+		port := d.name
+		if d.c.qm.Lookup(objdef.ClassChannel, p.channel) != nil {
+			port = p.channel
+		}
+		d.c.qm.Access().CountFailedHandshake(port, p.RemoteAddr(), err)
+	}
+	return t
 }
 
 // begun is a connection of which the first byte was read.

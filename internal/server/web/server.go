@@ -96,6 +96,8 @@ type Options struct {
 	Trace   *trace.Hub
 	// ErrorLog is the path of AMQERR01.LOG.
 	ErrorLog string
+	// ConnState is that of http.Server. It may be nil.
+	ConnState func(net.Conn, http.ConnState)
 	// Test is nil unless the queue manager is temporary.
 	Test *TestControls
 	// Users is nil unless the queue manager is replicated.
@@ -149,6 +151,7 @@ func New(o Options) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ConnContext:       s.connContext,
+		ConnState:         o.ConnState,
 		ErrorLog:          stdlog.New(io.Discard, "", 0), // what it would say is of broken peers
 	}
 	return s
