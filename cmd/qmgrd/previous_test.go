@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +29,7 @@ func TestScriptsOfThePreviousRelease(t *testing.T) {
 
 var (
 	commentLine       = regexp.MustCompile(`(?m)^#.*\n`)
-	allowedDifference = regexp.MustCompile(`^(\S+): (?:wrong|wording): \S.*\n- (.+)\n\+ (.+)$`)
+	allowedDifference = regexp.MustCompile(`^(\S+): (?:wrong|wording): \S.*\n(?:  (.+)\n)?- (.+)\n\+ (.+)$`)
 )
 
 // allowDifferences replaces lines of the scripts in dir. An entry must give a reason, and match exactly one line.
@@ -44,17 +43,22 @@ func allowDifferences(dir, entries string) error {
 		if parts == nil {
 			return fmt.Errorf("an allowed difference needs a script, a reason, the old line and the new one:\n%s", entry)
 		}
-		file, old, replacement := filepath.Join(dir, parts[1]), parts[2], parts[3]
+		file, before, old, replacement := filepath.Join(dir, parts[1]), parts[2], parts[3], parts[4]
 		script, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
 		lines := strings.Split(string(script), "\n")
-		i := slices.Index(lines, old)
-		if i < 0 || slices.Contains(lines[i+1:], old) {
+		var matches []int
+		for i, line := range lines {
+			if line == old && (before == "" || i > 0 && lines[i-1] == before) {
+				matches = append(matches, i)
+			}
+		}
+		if len(matches) != 1 {
 			return fmt.Errorf("%s does not have exactly one line %q", parts[1], old)
 		}
-		lines[i] = replacement
+		lines[matches[0]] = replacement
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 			return err
 		}

@@ -6,17 +6,39 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/network/inquiry"
 	"github.com/qmgrd/qmgrd/internal/server/web"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 func (d *daemon) examiner() *diagnosis.Examiner {
-	e := &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows}
+	e := &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows,
+		Process: []diagnosis.Source{d.security, processFindings{d}}}
 	for _, set := range d.ownPorts {
 		e.Ports = append(e.Ports, set)
 	}
 	return e
+}
+
+// processFindings reports the listeners, the queue-sharing group and the other instances.
+type processFindings struct{ d *daemon }
+
+// Findings implements diagnosis.Source.
+func (p processFindings) Findings(bool) []diagnosis.Finding {
+	d := p.d
+	list := append(d.listenerFindings(), d.ha.certificateFindings()...)
+	if group := d.qm.Group(); group != nil && d.qm.GroupProblem() == nil { // that has its own finding
+		for _, text := range group.Warnings() {
+			list = append(list, d.managerFinding(false, diagnosis.GroupWarning, text))
+		}
+	}
+	if d.multi != nil {
+		for _, text := range qmdir.StandbyWarnings(d.dir) {
+			list = append(list, d.managerFinding(false, diagnosis.StandbyNotReady, text))
+		}
+	}
+	return list
 }
 
 func (d *daemon) newInquiries() *inquiry.Service {

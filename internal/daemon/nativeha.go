@@ -150,10 +150,12 @@ func (r *replication) addStatus(st *api.Status) {
 	if err := r.stuck(); err != nil {
 		st.NativeHA.Waiting = err.Error()
 	}
+	certificates := certificateWarnings(r.certificateFindings())
 	if st.NativeHA.Waiting != "" {
-		st.Warnings = append(st.Warnings, st.NativeHA.Waiting)
+		st.Warnings = append(append(st.Warnings, st.NativeHA.Waiting), certificates...)
 		return
 	}
+	st.Warnings = append(st.Warnings, certificates...)
 	st.Warnings = append(st.Warnings, instance.GroupWarnings(st.NativeHA)...)
 	for _, other := range st.NativeHA.Instances {
 		st.Warnings = append(st.Warnings, damageWarnings("instance "+other.Name, "it waits for a good copy", other.Damaged, other.Repairs)...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/admin/pcf"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -107,15 +108,22 @@ func (d *daemon) channelSamples(emit func(obs.Sample)) {
 
 // listenerWarnings says which LISTENER objects and AMQP or MQTT channels could not bind their address.
 func (d *daemon) listenerWarnings() (warnings []string) {
-	for _, o := range d.qm.List("*", qmgr.ClassListener) {
-		if st, _ := o.RunStatus(); st.Failure != "" {
-			warnings = append(warnings, "listener "+o.Name+" "+st.Failure)
-		}
+	for _, f := range d.listenerFindings() {
+		warnings = append(warnings, "listener "+f.Name+" "+f.Cause)
 	}
 	for _, set := range d.ownPorts {
 		set.Unbound(func(channel, why string) { warnings = append(warnings, set.Type()+" channel "+channel+" "+why) })
 	}
 	return warnings
+}
+
+func (d *daemon) listenerFindings() (list []diagnosis.Finding) {
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		if st, _ := o.RunStatus(); st.Failure != "" {
+			list = append(list, diagnosis.Finding{Severe: true, Kind: "listener", Name: o.Name, Problem: diagnosis.NotListening, Cause: st.Failure})
+		}
+	}
+	return list
 }
 
 func (d *daemon) listenerSamples(emit func(obs.Sample)) {

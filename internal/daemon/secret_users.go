@@ -62,33 +62,65 @@ func listSecretUsers(dir string) (names []string, err error) {
 }
 
 // addTo adds the users to a table that is not yet in use. They replace stored users of the same name.
+// If the secret is unusable, it adds those of the last good one, and returns the error.
 func (s *secretUsers) addTo(users *auth.Users, log *changelog.Log) error {
 	dir := secretUsersDir()
+	current, err := s.read(dir)
+	if err == nil {
+		s.replace(current, dir, log)
+	}
+	for _, user := range s.previous() {
+		users.Add(user)
+	}
+	return err
+}
+
+// read hashes only the passwords that have changed, and only once it has read all files, because such a failure is retried.
+func (s *secretUsers) read(dir string) (map[[sha256.Size]byte]auth.User, error) {
+	current := map[[sha256.Size]byte]auth.User{}
 	if dir == "" {
-		s.replace(map[[sha256.Size]byte]auth.User{}, dir, log)
+		return current, nil
+	}
+	names, err := listSecretUsers(dir)
+	if err != nil {
+		return nil, err
+	}
+	passwords, groups := make([]string, len(names)), make([][]string, len(names))
+	for i, name := range names {
+		passwords[i], groups[i], err = readSecretUser(filepath.Join(dir, name))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
+		}
+	}
+	previous, hashed := s.previous(), auth.NewUsers()
+	for i, name := range names {
+		key := sha256.Sum256(fmt.Appendf(nil, "%q", append([]string{name, passwords[i]}, groups[i]...)))
+		user, known := previous[key]
+		if !known {
+			if err := hashed.Set(name, passwords[i], groups[i]); err != nil {
+				return nil, fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
+			}
+			user, _ = hashed.Find(name)
+		}
+		current[key] = user
+	}
+	return current, nil
+}
+
+// secretUserFiles lists the files that read would open.
+func secretUserFiles() (files []string) {
+	dir := secretUsersDir()
+	if dir == "" {
 		return nil
 	}
 	names, err := listSecretUsers(dir)
 	if err != nil {
-		return err
+		return []string{dir}
 	}
-	previous := s.previous()
-	current := map[[sha256.Size]byte]auth.User{}
 	for _, name := range names {
-		password, groups, err := readSecretUser(filepath.Join(dir, name))
-		key := sha256.Sum256(fmt.Appendf(nil, "%q", append([]string{name, password}, groups...)))
-		if known, ok := previous[key]; ok && err == nil {
-			users.Add(known)
-		} else if err == nil {
-			err = users.Set(name, password, groups)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
-		}
-		current[key], _ = users.Find(name)
+		files = append(files, filepath.Join(dir, name), filepath.Join(dir, name+groupsSuffix))
 	}
-	s.replace(current, dir, log)
-	return nil
+	return files
 }
 
 // replace makes the users the current ones, and records how they differ from the previous ones.

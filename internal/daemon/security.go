@@ -26,8 +26,9 @@ type security struct {
 	ha *replication // stores the users, unless it is nil
 
 	keys        *tlsconfig.Keys
-	keysRead    chan struct{}            // closed after the first attempt
-	keyWarnings atomic.Pointer[[]string] // from the last reading of the key repository
+	keysRead    chan struct{} // closed after the first attempt
+	keyCheck    keyCheck
+	usersRead   atomic.Pointer[usersReading]
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]
 
@@ -118,17 +119,11 @@ func (s *security) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (s *security) loadKeys() (warnings []string, err error) {
-	defer func() { err = s.noteKeys(err) }()
-	var labels []string
-	for _, channel := range s.definitions(objdef.ClassChannel) {
-		labels = append(labels, strings.TrimSpace(channel.Get("CERTLABL")))
+	advice, err := s.loadInto(s.keys)
+	if advice != "" && err != nil {
+		return nil, err
 	}
-	place, label := s.qm.KeyRepository()
-	err = s.keys.Load(place, label, labels...)
-	switch advice := s.keys.ConversionAdvice(place); {
-	case advice != "" && err != nil:
-		return nil, fmt.Errorf("%w; %s", err, advice)
-	case advice != "":
+	if advice != "" {
 		warnings = []string{advice}
 	}
 	if err == nil {
@@ -138,6 +133,27 @@ func (s *security) loadKeys() (warnings []string, err error) {
 		}
 	}
 	return append(warnings, s.keys.ExpiryWarnings(s.clk.Now())...), err
+}
+
+// loadInto reads the key repository. The advice is about a file that is not used, and an error includes it.
+func (s *security) loadInto(keys *tlsconfig.Keys) (advice string, err error) {
+	place, label := s.qm.KeyRepository()
+	err = keys.Load(place, label, s.channelLabels()...)
+	advice = keys.ConversionAdvice(place)
+	if advice != "" && err != nil {
+		err = fmt.Errorf("%w; %s", err, advice)
+	}
+	return advice, paths.ExplainDenied(err)
+}
+
+// channelLabels returns the CERTLABL of each channel that has one.
+func (s *security) channelLabels() (labels []string) {
+	for _, channel := range s.definitions(objdef.ClassChannel) {
+		if label := strings.TrimSpace(channel.Get("CERTLABL")); label != "" {
+			labels = append(labels, label)
+		}
+	}
+	return labels
 }
 
 func (s *security) watchExpiry(ctx context.Context) error {
@@ -170,14 +186,4 @@ func (s *security) compareCertificates() {
 	if other := s.ha.instance.Load().RecordCertificate(fingerprint); other != "" {
 		s.warn("the queue manager's certificate differs from the one that instance " + other + " used; key repositories are not replicated")
 	}
-}
-
-// noteKeys explains the outcome of reading the key repository, and keeps it for the status.
-func (s *security) noteKeys(err error) error {
-	var warnings []string
-	if err = paths.ExplainDenied(err); err != nil {
-		warnings = []string{"keys and certificates cannot be read: " + err.Error()}
-	}
-	s.keyWarnings.Store(&warnings)
-	return err
 }

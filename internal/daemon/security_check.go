@@ -110,7 +110,7 @@ func (s *security) developerFindings(defs []*objdef.Def, users *auth.Users) (lis
 	for _, dev := range devUsers {
 		if u, ok := users.Find(dev.name); ok && used && slices.Equal(u.Groups, []string{dev.group}) {
 			list = append(list, finding(fmt.Sprintf("the developer user %s exists, in group %s", u.Name, dev.group),
-				"qmgrd user delete "+s.opt.Name+" "+u.Name, "REFRESH SECURITY"))
+				"qmgrd user delete "+s.opt.Name+" "+u.Name))
 		}
 	}
 	return list

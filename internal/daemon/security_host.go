@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -17,14 +16,13 @@ type securityHost struct{ s *security }
 
 // Users implements access.SecurityHost.
 func (h securityHost) Users() (*auth.Users, error) {
-	users, err := h.s.readUsers()
-	if err == nil && h.s.opt.inContainer() {
-		err = h.s.secretUsers.addTo(users, h.s.changes)
+	stamp := h.s.usersStamp()
+	users, err := h.s.readAllUsers()
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = h.s.noteAppPassword(users)
-	}
-	return users, paths.ExplainDenied(err)
+	h.s.usersRead.Store(&usersReading{stamp: stamp})
+	return users, nil
 }
 
 // ReloadTLS implements access.SecurityHost.

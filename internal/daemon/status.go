@@ -89,10 +89,7 @@ func (d *daemon) statusNow() api.Status {
 	if d.controllerWarning != "" {
 		st.Warnings = append(st.Warnings, d.controllerWarning)
 	}
-	if keys := d.security.keyWarnings.Load(); keys != nil {
-		st.Warnings = append(st.Warnings, *keys...)
-	}
-	st.Warnings = append(st.Warnings, d.qm.Access().DirectoryWarnings()...)
+	st.Warnings = append(st.Warnings, d.security.statusWarnings()...)
 	st.Warnings = append(st.Warnings, d.groupWarnings()...)
 	if d.multi != nil {
 		st.Warnings = append(st.Warnings, qmdir.StandbyWarnings(d.dir)...)
@@ -110,9 +107,6 @@ func (d *daemon) statusNow() api.Status {
 	if d.ha == nil { // the status of the instances has it
 		remedy := "stop the queue manager and run qmgrd check " + d.opt.Name + ", then restore a backup or start with --accept-loss"
 		st.Warnings = append(st.Warnings, damageWarnings("the store", remedy, stats.Damaged, stats.Repairs)...)
-	}
-	for _, f := range d.security.missingRuleFindings() {
-		st.Warnings = append(st.Warnings, f.Text+": "+f.Fix[0])
 	}
 	return st
 }

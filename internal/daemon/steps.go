@@ -256,6 +256,7 @@ func (d *daemon) admit() {
 	d.admitToPortChannels()
 	d.socket.handOver(web.New(d.webOptions(false)))
 	d.group.Go("store files", d.watchStore)
+	d.group.Go("users", d.security.watchUsers)
 	d.unit.Follow(d.statusNow, d.alive)
 	if link := d.ha.link(); link != nil {
 		link.Admitted()

@@ -35,8 +35,19 @@ const (
 	unavailable   = "Unavailable"
 )
 
-// NotListening is the problem of an AMQP or MQTT channel that could not open its port.
+// NotListening is the problem of a listener, or an AMQP or MQTT channel, that could not open its port.
 const NotListening = "Not listening"
+
+// Problems that the daemon finds.
+const (
+	UsersUnreadable      = "Users unreadable"
+	KeysUnreadable       = "Keys unreadable"
+	NotInEffect          = "Not in effect"
+	RefusesLogins        = "Refuses logins"
+	DirectoryUnavailable = "Directory unavailable"
+	GroupWarning         = "Group warning"
+	StandbyNotReady      = "Standby not ready"
+)
 
 // Finding is one problem.
 type Finding struct {

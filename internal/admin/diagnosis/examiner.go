@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -15,6 +16,7 @@ type Examiner struct {
 	PubSub   PubSub
 	Flows    Flows
 	Ports    []Source // the AMQP channels and the MQTT channels
+	Process  []Source // security, listeners and other instances
 }
 
 // Source is a feature that has findings of its own.
@@ -64,7 +66,7 @@ func (e *Examiner) stoppedReaders() map[string]string {
 }
 
 func (e *Examiner) ofFeatures(admin bool, stoppedReaders func() map[string]string) (list []Finding) {
-	for _, source := range append([]Source{e.Clusters, e.PubSub}, e.Ports...) {
+	for _, source := range slices.Concat(e.Process, []Source{e.Clusters, e.PubSub}, e.Ports) {
 		if source != nil {
 			list = append(list, source.Findings(admin)...)
 		}

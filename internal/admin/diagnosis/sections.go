@@ -25,6 +25,13 @@ var sectionOfProblem = map[string]string{
 	uncommitted:   "docs/reference/mqi.md#units-of-work",
 
 	ClusterWarning:                "docs/clusters.md#troubleshooting",
+	UsersUnreadable:               "docs/security.md#changing-users",
+	KeysUnreadable:                "docs/reference/security.md#refreshing-keys",
+	NotInEffect:                   "docs/security.md#settings-that-need-a-refresh",
+	RefusesLogins:                 "docs/security.md#settings-that-refuse-connections",
+	DirectoryUnavailable:          "docs/identity.md#ldap",
+	GroupWarning:                  "docs/queue-sharing-groups.md#failures",
+	StandbyNotReady:               "docs/availability.md#status",
 	"Not in the cluster":          "docs/clusters.md#troubleshooting",
 	"Disk nearly full":            "docs/robustness.md#a-full-disk",
 	"Damaged data":                "docs/robustness.md#damaged-data",
@@ -45,6 +52,7 @@ var sectionOfProblem = map[string]string{
 var sectionOfKind = map[string]string{
 	"queue":          "docs/reference/reasons.md#messages-stay-on-a-queue",
 	"channel":        "docs/channels.md#troubleshooting",
+	"certificate":    "docs/security.md#renewing-a-certificate",
 	"flow":           "docs/flows.md#operating",
 	"aggregation":    "docs/aggregation.md#what-can-go-wrong",
 	"topic":          "docs/topic-tree.md#check-for-growth",

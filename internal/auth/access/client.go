@@ -101,6 +101,9 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 		lookupErr = cmp.Or(lookupErr, err)
 		return account
 	}))
+	if ctl.hasChanged(conn, a.Credentials.User, o.User) {
+		return ctl.AdmitClient(ctx, a)
+	}
 	for _, w := range o.Warn {
 		ctl.blockedEvent(a, stageQualifier[w.Stage], o.User, true)
 		ctl.refusalLog(a, stageMessage[w.Stage], o.User, true).Str("by", w.Why).

@@ -63,7 +63,7 @@ type Options struct {
 }
 
 // Control holds the access rules in effect. CHLAUTH and AUTHREC records apply with the command that changes them. The AUTHINFO
-// object, passwords and accounts apply at the start and at REFRESH SECURITY.
+// object and the system's accounts apply at the start and at REFRESH SECURITY, and the password file also at ReloadUsers.
 type Control struct {
 	ctx  context.Context
 	host Host
@@ -75,6 +75,7 @@ type Control struct {
 	gen   atomic.Uint64 // counts the changes that outdate rules
 	rules atomic.Pointer[ruleSnap]
 
+	loading   invariants.Turn // orders the readings of the users, so that an older one never replaces a newer one
 	loads     atomic.Uint64
 	loaded    atomic.Pointer[loginSources]
 	excepted  atomic.Pointer[Exception]
@@ -88,21 +89,52 @@ func New(ctx context.Context, host Host, o Options) *Control {
 
 // Load reads the users, CONNAUTH and the token issuers.
 func (ctl *Control) Load(ctx context.Context) error {
-	users := auth.NewUsers()
-	if h := ctl.opt.Security; h != nil {
-		var err error
-		if users, err = h.Users(); err != nil {
-			return err
-		}
-	}
-	sources := ctl.loadSources(users)
-	if old := ctl.loaded.Swap(sources); old != nil && old.Directory != nil {
-		old.Directory.Close()
+	sources, err := ctl.replaceSources()
+	if err != nil {
+		return err
 	}
 	ctl.forgetRecords() // a directory compares their names differently
 	sources.LookUpConnected(ctx)
 	ctl.AnnounceRefresh()
 	return nil
+}
+
+func (ctl *Control) replaceSources() (*loginSources, error) {
+	ctl.loading.Lock()
+	defer ctl.loading.Unlock()
+	users := auth.NewUsers()
+	if h := ctl.opt.Security; h != nil {
+		var err error
+		if users, err = h.Users(); err != nil {
+			return nil, err
+		}
+	}
+	old := ctl.sources()
+	if old != nil && old.Users != users {
+		users.Succeed(old.Users)
+	}
+	sources := ctl.loadSources(users)
+	ctl.loaded.Store(sources)
+	if old != nil && old.Directory != nil {
+		old.Directory.Close()
+	}
+	return sources, nil
+}
+
+// ReloadUsers applies the password file that read returns, unless that is nil, and reports whether it differs from the previous one.
+// CONNAUTH, the directory, the token issuers and the system's accounts stay as they are.
+func (ctl *Control) ReloadUsers(read func() *auth.Users) (changed bool) {
+	ctl.loading.Lock()
+	defer ctl.loading.Unlock()
+	users, next := read(), *ctl.sources()
+	if users == nil || users.Equal(next.Users) {
+		return false
+	}
+	users.Succeed(next.Users)
+	next.Users = users
+	ctl.loaded.Store(&next)
+	ctl.AnnounceRefresh()
+	return true
 }
 
 // ReloadTLS reads certificates and keys again.
@@ -116,7 +148,7 @@ func (ctl *Control) ReloadTLS() (warnings []string, err error) {
 	return warnings, err
 }
 
-// SecurityRefreshed returns a channel that the next REFRESH SECURITY closes.
+// SecurityRefreshed returns a channel that the next REFRESH SECURITY or change of the users closes.
 func (ctl *Control) SecurityRefreshed() <-chan struct{} { return *ctl.refreshed.Load() }
 
 // AnnounceRefresh tells long requests to check their credentials again.

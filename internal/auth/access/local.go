@@ -35,6 +35,9 @@ func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credenti
 			o = auth.Outcome{Refused: auth.StagePassword, Why: err.Error(), Unavailable: unavailable, Wrong: c.Given && !unavailable}
 		}
 	}
+	if ctl.hasChanged(conn, c.User) {
+		return ctl.AdmitLocal(ctx, id, c)
+	}
 	if o.Refused == auth.StageNone {
 		return got, nil
 	}

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/login"
@@ -10,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
-// loginSources is CONNAUTH with the sources of identities, as of the last REFRESH SECURITY.
+// loginSources is CONNAUTH with the sources of identities, as of the last REFRESH SECURITY. Only Users can be newer.
 type loginSources struct {
 	login.Sources
 	authInfo *objdef.Def
@@ -33,7 +34,7 @@ func (ctl *Control) loadSources(users *auth.Users) *loginSources {
 	s.Passwords, s.PasswordAdmins, s.IsCreatorGroup = ctl.opt.Settings.Passwords, ctl.opt.Settings.PasswordAdmins, ctl.IsCreatorGroup
 	s.Refresh = ctl.loads.Add(1)
 	if ctl.opt.Security != nil {
-		s.System = ctl.opt.Security.Account
+		s.System = login.CacheAccounts(ctl.opt.Security.Account)
 	}
 	if ctl.opt.Identities != nil {
 		s.Tokens = ctl.opt.Identities.Tokens()
@@ -125,7 +126,23 @@ func (ctl *Control) Verify(ctx context.Context, c Credentials) (Login, error) {
 	if err := ctl.opt.Settings.refusal(""); err != nil {
 		return Login{}, err
 	}
-	return ctl.sources().Verify(ctx, c)
+	s := ctl.sources()
+	user, err := s.Verify(ctx, c)
+	if ctl.hasChanged(s, c.User) {
+		return ctl.Verify(ctx, c)
+	}
+	return user, err
+}
+
+// hasChanged reports whether the password file's entry of one of the users differs from that in s. A login can wait long for its
+// check, and must then start again. Each repetition needs another change of the same user.
+func (ctl *Control) hasChanged(s *loginSources, users ...string) bool {
+	current := ctl.Users()
+	return current != s.Users && slices.ContainsFunc(users, func(name string) bool {
+		before, _ := s.Users.Find(name)
+		now, _ := current.Find(name)
+		return before.Version() != now.Version()
+	})
 }
 
 // LoginOf returns what Verify would for the user's right password. It differs once the user has been changed or replaced.
@@ -147,7 +164,7 @@ func (ctl *Control) CurrentLogin(l Login) (Login, error) {
 // LoginChanged returns a channel that is closed once the directory is known to have changed a login. A refresh outdates it.
 func (ctl *Control) LoginChanged(l Login) <-chan struct{} { return ctl.sources().LoginChanged(l) }
 
-// Users returns the password file as of the last REFRESH SECURITY. The caller must not change it.
+// Users returns the password file that is in effect. The caller must not change it.
 func (ctl *Control) Users() *auth.Users { return ctl.sources().Users }
 
 // HasQmgrAuthority reports whether an identity has all the given authorities over the queue manager object.

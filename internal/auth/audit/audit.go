@@ -99,8 +99,7 @@ func (c *checker) add(text string, fix ...string) {
 }
 
 func (c *checker) checkConnAuth() {
-	defined, unusable := directoryOf(c.authInfo)
-	loaded, _ := directoryOf(c.Loaded)
+	_, unusable := directoryOf(c.authInfo)
 	switch {
 	case c.authInfo == nil && isSet(c.qmgr, "CONNAUTH"):
 		c.add(fmt.Sprintf("CONNAUTH(%s) names no IDPWOS or IDPWLDAP object", c.qmgr.Get("CONNAUTH")), c.requirePasswords()...)
@@ -110,8 +109,8 @@ func (c *checker) checkConnAuth() {
 	case unusable != nil:
 		c.add(fmt.Sprintf("every client will be refused after the next start or refresh: %s: %v", title(c.authInfo), unusable),
 			"correct the AUTHINFO object", refresh)
-	case c.InEffect != nil && (*c.InEffect != c.connAuth || !reflect.DeepEqual(defined, loaded)):
-		c.add("a change of CONNAUTH is not in effect yet", refresh)
+	case c.InEffect != nil && !SameConnAuth(c.authInfo, c.Loaded):
+		c.add(PendingConnAuth, refresh)
 	case c.authInfo == nil || c.connAuth.Client == auth.CheckNone:
 		c.add("the passwords and tokens of clients are not checked", c.requirePasswords()...)
 	}
@@ -122,6 +121,19 @@ func (c *checker) checkConnAuth() {
 	if c.InEffect != nil {
 		c.connAuth = *c.InEffect
 	}
+}
+
+// PendingConnAuth says that the stored settings differ from those in effect.
+const PendingConnAuth = "a change of CONNAUTH is not in effect yet"
+
+// SameConnAuth reports whether two AUTHINFO objects have the same effect. Nil stands for a blank CONNAUTH.
+func SameConnAuth(a, b *objdef.Def) bool {
+	if a == nil || b == nil || a == b {
+		return a == b
+	}
+	directoryA, _ := directoryOf(a)
+	directoryB, _ := directoryOf(b)
+	return a.Kind == b.Kind && access.ConnAuthOf(a) == access.ConnAuthOf(b) && reflect.DeepEqual(directoryA, directoryB)
 }
 
 // directoryOf returns nil unless d is an IDPWLDAP object.

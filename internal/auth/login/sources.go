@@ -7,10 +7,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
-// maxAccounts limits the local accounts that are cached.
+// maxAccounts limits the system accounts that are cached.
 const maxAccounts = 4096
 
-// Sources is CONNAUTH with the sources of identities. A refresh replaces it; its fields do not change once it is in use.
+// Sources is CONNAUTH with the sources of identities. A refresh or a change of the users replaces it;
+// its fields do not change once it is in use.
 type Sources struct {
 	auth.ConnAuth
 	Users           *auth.Users
@@ -28,9 +29,6 @@ type Sources struct {
 	PasswordAdmins bool                 // it also admits administrators
 	IsCreatorGroup func(group string) bool
 	Refresh        uint64 // counts the refreshes
-
-	mu       invariants.Ranked[invariants.Leaf]
-	accounts map[string]auth.Account
 }
 
 // LocalAccount is what the password file and the system know of a user.
@@ -38,30 +36,43 @@ func (s *Sources) LocalAccount(user string) auth.Account {
 	if user == auth.UnknownUser {
 		return auth.Account{}
 	}
-	a, ok := s.recall(user)
-	if ok {
-		return a
-	}
+	var system auth.Account
 	if s.System != nil {
-		a = s.System(user)
+		system = s.System(user)
 	}
-	a = s.Users.Account(user, s.Owner, a)
-	s.remember(user, a)
-	return a
+	return s.Users.Account(user, s.Owner, system)
 }
 
-func (s *Sources) recall(user string) (a auth.Account, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a, ok = s.accounts[user]
+// CacheAccounts returns a function for Sources.System that looks each user up once.
+func CacheAccounts(lookUp func(user string) auth.Account) func(user string) auth.Account {
+	cache := &accountCache{}
+	return func(user string) auth.Account {
+		a, ok := cache.recall(user)
+		if !ok {
+			a = lookUp(user)
+			cache.remember(user, a)
+		}
+		return a
+	}
+}
+
+type accountCache struct {
+	mu       invariants.Ranked[invariants.Leaf]
+	accounts map[string]auth.Account
+}
+
+func (c *accountCache) recall(user string) (a auth.Account, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a, ok = c.accounts[user]
 	return a, ok
 }
 
-func (s *Sources) remember(user string, a auth.Account) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.accounts == nil || len(s.accounts) >= maxAccounts {
-		s.accounts = map[string]auth.Account{}
+func (c *accountCache) remember(user string, a auth.Account) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.accounts == nil || len(c.accounts) >= maxAccounts {
+		c.accounts = map[string]auth.Account{}
 	}
-	s.accounts[user] = a
+	c.accounts[user] = a
 }

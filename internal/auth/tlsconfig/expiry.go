@@ -13,6 +13,9 @@ import (
 // expiryNotice is how long before its expiry a certificate is reported.
 const expiryNotice = 30 * 24 * time.Hour
 
+// GeneratedLabel stands for the certificate of WatchGenerated.
+const GeneratedLabel = "generated for HTTPS"
+
 // Expiry says when one of the queue manager's certificates stops working.
 type Expiry struct {
 	Label   string
@@ -30,7 +33,7 @@ func (k *Keys) Expiries() (list []Expiry) {
 		list = append(r.ownExpiries(), r.trustedExpiries()...)
 	}
 	if cert := k.generated.Load(); cert != nil && !r.hasCertificate() {
-		list = append(list, Expiry{"generated for HTTPS", auth.SubjectOf(cert).String(), cert.NotAfter})
+		list = append(list, Expiry{GeneratedLabel, auth.SubjectOf(cert).String(), cert.NotAfter})
 	}
 	return list
 }
@@ -62,31 +65,53 @@ func (r *keyring) ownExpiries() (list []Expiry) {
 	return list
 }
 
-// ExpiryWarnings describes the certificates that have expired, soon will, or are not valid yet.
-func (k *Keys) ExpiryWarnings(now time.Time) (warnings []string) {
+// Lapse is a certificate that has expired, soon will, or is not valid yet.
+type Lapse struct {
+	Label   string
+	Invalid bool // already
+	Default bool // it is presented unless a channel has a CERTLABL
+	Text    string
+}
+
+// Lapses lists the certificates that need attention.
+func (k *Keys) Lapses(now time.Time) (list []Lapse) {
 	for _, e := range k.Expiries() {
 		verb := "expires"
 		if e.At.Before(now) {
 			verb = "expired"
 		}
 		if e.At.Sub(now) <= expiryNotice {
-			warnings = append(warnings, fmt.Sprintf("certificate %s (%s) %s at %s", e.Label, e.Subject, verb, e.At.UTC().Format(time.RFC3339)))
+			list = append(list, Lapse{Label: e.Label, Invalid: e.At.Before(now), Default: e.Label == GeneratedLabel,
+				Text: fmt.Sprintf("certificate %s (%s) %s at %s", e.Label, e.Subject, verb, e.At.UTC().Format(time.RFC3339))})
 		}
 	}
-	if r := k.ring.Load(); r != nil {
-		warnings = append(warnings, r.notYetValid(now)...)
+	r := k.ring.Load()
+	if r == nil {
+		return list
+	}
+	list = append(list, r.notYetValid(now)...)
+	for i, l := range list {
+		list[i].Default = l.Default || r.standard != nil && r.byLabel[l.Label] == r.standard
+	}
+	return list
+}
+
+// ExpiryWarnings returns the texts of Lapses.
+func (k *Keys) ExpiryWarnings(now time.Time) (warnings []string) {
+	for _, l := range k.Lapses(now) {
+		warnings = append(warnings, l.Text)
 	}
 	return warnings
 }
 
-func (r *keyring) notYetValid(now time.Time) (warnings []string) {
+func (r *keyring) notYetValid(now time.Time) (list []Lapse) {
 	for _, label := range slices.Sorted(maps.Keys(r.byLabel)) {
 		for _, der := range r.byLabel[label].Certificate {
 			if cert, err := x509.ParseCertificate(der); err == nil && now.Before(cert.NotBefore) {
-				warnings = append(warnings, fmt.Sprintf("certificate %s (%s) is not valid until %s",
-					label, auth.SubjectOf(cert), cert.NotBefore.UTC().Format(time.RFC3339)))
+				list = append(list, Lapse{Label: label, Invalid: true, Text: fmt.Sprintf("certificate %s (%s) is not valid until %s",
+					label, auth.SubjectOf(cert), cert.NotBefore.UTC().Format(time.RFC3339))})
 			}
 		}
 	}
-	return warnings
+	return list
 }

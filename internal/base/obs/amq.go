@@ -58,7 +58,7 @@ var notices = map[string]Notice{
 		"Correct the command at the file and line shown."},
 	"AMQ5540": {"An application supplied incorrect credentials, omitted required ones, or supplied ones that could not be checked.",
 		"Correct the cause shown: the application's credentials, CHCKCLNT, the LDAP directory or the token issuer. " +
-			"For the password file, use qmgrd user add and REFRESH SECURITY."},
+			"For the password file, use qmgrd user add."},
 	"AMQ8077": {"No authority record grants the requested access to the user or the user's groups.",
 		"To allow access, run SET AUTHREC for the object and the authority that the user lacks. Records in parentheses are those that apply now; a generic one covers other objects too."},
 	"AMQ8505": {"The command server could not deliver a reply, or received a message that is not a valid command. " +

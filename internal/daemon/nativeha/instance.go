@@ -155,6 +155,9 @@ func (i *Instance) DiskFull() bool { return i.node.DiskFull() }
 // Users returns the password file of an active instance.
 func (i *Instance) Users() *Users { return i.users }
 
+// Lapses lists the certificates of KeyRepository that need attention.
+func (i *Instance) Lapses(now time.Time) []tlsconfig.Lapse { return i.opt.Keys.Lapses(now) }
+
 // Register adds an active instance to its queue manager's options.
 func (i *Instance) Register(o *qmgr.Options) {
 	o.Replication = qmgr.Replication{Epoch: i.epoch, Lease: func() bool {

@@ -70,7 +70,11 @@ func (i *Instance) RecordCertificate(fingerprint string) (other string) {
 type Users struct {
 	store    store.Store
 	changing atomic.Bool
+	changes  atomic.Uint64
 }
+
+// Changes counts the attempts to store the file.
+func (u *Users) Changes() uint64 { return u.changes.Load() }
 
 // Read returns the file, which may be empty.
 func (u *Users) Read() ([]byte, error) { return get(u.store, usersKey) }
@@ -93,6 +97,7 @@ func (u *Users) Replace(old, next []byte) error {
 	if !bytes.Equal(current, old) {
 		return errConcurrentChange
 	}
+	defer u.changes.Add(1)
 	return setUsers(u.store, next)
 }
 

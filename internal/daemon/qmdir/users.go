@@ -16,10 +16,13 @@ import (
 // usersName is the password file in a manager's folder.
 const usersName = "users"
 
+// UsersFile returns the path of the password file.
+func UsersFile(dir string) string { return filepath.Join(dir, usersName) }
+
 // ReadUsers reads the password file of a manager; without one there are no users. One that others can read is refused,
 // because hashes are worth guessing at.
 func ReadUsers(dir string) (*auth.Users, error) {
-	name := filepath.Join(dir, usersName)
+	name := UsersFile(dir)
 	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return auth.NewUsers(), nil
@@ -48,7 +51,7 @@ func ReadUsers(dir string) (*auth.Users, error) {
 
 // writeUsers replaces the password file as a whole. It belongs to whom the folder belongs to.
 func writeUsers(dir string, u *auth.Users) error {
-	return vfs.Replace(filepath.Join(dir, usersName), 0o600, func(f *os.File) error {
+	return vfs.Replace(UsersFile(dir), 0o600, func(f *os.File) error {
 		_, err := f.Write(u.Format())
 		if st, serr := os.Stat(dir); serr == nil {
 			if sys, ok := st.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {

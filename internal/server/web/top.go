@@ -102,6 +102,9 @@ func replicationFindings(ha *api.NativeHA) (findings []diagnosis.Finding) {
 	for _, instance := range ha.Instances {
 		if instance.NotReady != "" && len(ha.Instances) > 1 {
 			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: recovery.NotReady, Cause: instance.NotReady})
+		} else if !instance.InSync && len(ha.Instances) > 1 {
+			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: "Not in sync",
+				Cause: "the queue manager would stop if it lost another instance; dspmq -o nativeha -x shows its state"})
 		}
 	}
 	return findings

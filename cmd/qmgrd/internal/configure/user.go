@@ -25,8 +25,8 @@ import (
 func UserCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "user", Short: "manage users and passwords",
 		Long: "user manages a queue manager's password file, which is used by AUTHINFO objects of type IDPWOS.\n" +
-			"Run REFRESH SECURITY to apply changes to a running queue manager. For a replicated queue manager,\n" +
-			"run user on the active instance."}
+			"A running queue manager applies a change to new logins within two seconds, or at once after REFRESH SECURITY.\n" +
+			"Existing connections stay. For a replicated queue manager, run user on the active instance."}
 	c.AddCommand(userAddCommand(e), userDeleteCommand(e), userListCommand(e))
 	return c
 }
@@ -34,7 +34,7 @@ func UserCommand(e *cli.Env) *cobra.Command {
 func userAddCommand(e *cli.Env) *cobra.Command {
 	var groups []string
 	c := &cobra.Command{Use: "add QM NAME", Short: "add a user, or change a user's password and groups", Args: cobra.ExactArgs(2),
-		Example: cli.Examples("qmgrd user add QM1 app --group apps <password", "echo 'REFRESH SECURITY' | runmqsc QM1"),
+		Example: cli.Examples("qmgrd user add QM1 app --group apps <password"),
 		Long: "add reads the password as one line of standard input, or prompts twice on a terminal. A member of group\n" +
 			auth.AdminGroup + " is an administrator. Without --group an existing user keeps its groups.",
 		RunE: func(c *cobra.Command, args []string) error {
@@ -71,8 +71,17 @@ func userAdd(e *cli.Env, dir, qm, name string, groups []string, given bool) erro
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Stdout, "user %s of queue manager %s saved; run REFRESH SECURITY if the queue manager is running\n", name, qm)
+	reportUserChange(e, qm, name, "saved")
 	return nil
+}
+
+// reportUserChange keeps the released line for scripts. Its advice still applies the change at once.
+func reportUserChange(e *cli.Env, qm, name, change string) {
+	effect := "run REFRESH SECURITY if the queue manager is running"
+	if e.PrintsToTerminal() {
+		effect = "this applies to new logins within two seconds, and existing connections stay"
+	}
+	fmt.Fprintf(e.Stdout, "user %s of queue manager %s %s; %s\n", name, qm, change, effect)
 }
 
 // newPassword reads a password.
@@ -101,7 +110,7 @@ func newPassword(e *cli.Env, name string) (string, error) {
 
 func userDeleteCommand(e *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "delete QM NAME", Short: "remove a user", Args: cobra.ExactArgs(2),
-		Example: cli.Examples("qmgrd user delete QM1 app", "echo 'REFRESH SECURITY' | runmqsc QM1"),
+		Example: cli.Examples("qmgrd user delete QM1 app"),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := cli.DataDir(c)
 			if err != nil {
@@ -117,7 +126,7 @@ func userDeleteCommand(e *cli.Env) *cobra.Command {
 				return nil
 			})
 			if err == nil {
-				fmt.Fprintf(e.Stdout, "user %s of queue manager %s removed; run REFRESH SECURITY if the queue manager is running\n", args[1], args[0])
+				reportUserChange(e, args[0], args[1], "removed")
 			}
 			return err
 		}}
