@@ -302,12 +302,30 @@ test('messages of private and shared queues are paged', async () => {
     await see(page, 'tr:last-child', '{"order":50}');
     await page.keyboard.press('n');
     await see(page, '[role=status]', '51–52');
-    assert.equal(await page.locator('[data-token]:not([data-token=""])').count(), 2); // which tells apart messages with one MsgId
+    const links = await page.locator('[aria-label=Messages] a').evaluateAll(all => all.map(a => a.getAttribute('href') ?? ''));
+    assert.equal(links.filter(href => /token=\w{32}/.test(href)).length, 2); // which tells apart messages with one MsgId
     await page.click('tr:first-child td a');
     await see(page, 'pre', '{"order":51}');
   }
   await open(page, 'network');
   await see(page, 'tr', 'SHARED', 'APP', '52');
+});
+
+test('deleting or clearing a shared queue keeps to the stated number', async () => {
+  qm.mqsc('DEFINE QLOCAL(SHARED.BOUND) QSGDISP(SHARED) CFSTRUCT(APP)');
+  qm.putOrders('SHARED.BOUND', 3);
+  await open(page, 'queue?name=SHARED.BOUND');
+  await page.click('button:text-is("Delete all 3…")');
+  qm.putOrders('SHARED.BOUND', 1);
+  await page.click('dialog button.primary');
+  await see(page, 'dialog [role=status].good', '3 messages deleted');
+  await page.keyboard.press('Escape');
+  await page.click('button:text-is("Clear 1 message")');
+  qm.putOrders('SHARED.BOUND', 1);
+  await page.click('dialog button.primary');
+  await see(page, 'dialog [role=alert]', 'messages to discard: 2, but the limit is 1');
+  await page.keyboard.press('Escape');
+  assert.equal(qm.qmgrd('browse', ['SHARED.BOUND']), '{"order":1}\n{"order":1}\n');
 });
 
 test('a dead letter on a shared queue is retried, and a selected message is moved', async () => {

@@ -52,7 +52,8 @@ const wording = (verb, queue, s) => ({
 });
 
 /** @param {Selection} selection */
-const laterMessages = ({ request }) => 'all' in request && h('p', {}, 'Messages that have arrived since they were counted stay on the queue.');
+const laterMessages = ({ request }) =>
+  'all' in request && h('p', {}, 'Messages that have arrived since they were counted stay on the queue.');
 
 /**
  * All attempts in one dialog share its number.
@@ -91,7 +92,8 @@ const download = (queue, { request }) => async (report, signal) => {
 
 /** @param {string} queue @param {Selection} selection */
 export const askRetry = (queue, selection) => ask({ ...wording('Retry', queue, selection), run: remove('retry', queue, selection) },
-  h('p', {}, 'Each message moves to the destination in its dead-letter header. One that fails again stays here.'), laterMessages(selection));
+  h('p', {}, 'Each message moves to the destination in its dead-letter header. One that fails again stays here.'),
+  laterMessages(selection));
 
 /** @param {string} queue @param {Selection} selection */
 function askMove(queue, selection) {
