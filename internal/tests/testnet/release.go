@@ -137,3 +137,10 @@ func (n *Node) Upgrade() {
 		n.Start()
 	}
 }
+
+// StartRelease undoes Upgrade for a stopped node, whose data that release must be able to open.
+func (n *Node) StartRelease(commit string) {
+	n.t.Helper()
+	n.opt.Release = commit
+	n.Start()
+}
