@@ -25,12 +25,14 @@ const (
 	undelivered  = "Not delivered"
 	// ClusterWarning repeats an entry of the error log.
 	ClusterWarning = "Cluster warning"
+	// MissedPublications is the problem of a neighbor whose subscribers may have missed publications.
+	MissedPublications = "Publications missed"
 )
 
 // IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
 func (f Finding) IsPast() bool {
 	return strings.HasPrefix(f.Problem, refusedWith) ||
-		slices.Contains([]string{discarded, expired, growing, removedEarly, undelivered, ClusterWarning}, f.Problem)
+		slices.Contains([]string{discarded, expired, growing, removedEarly, undelivered, ClusterWarning, MissedPublications}, f.Problem)
 }
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {

@@ -44,6 +44,8 @@ var sectionOfProblem = map[string]string{
 	"Command server stopped":      "docs/command-server.md#start-and-stop",
 	"Output blocked":              "docs/reference/flows.md#a-blocked-result-queue",
 	"Recovering subscriptions":    "docs/reference/distributed-pubsub.md#recovery",
+	MissedPublications:            "docs/reference/distributed-pubsub.md#missed-and-doubled-publications",
+	"Publications doubled":        "docs/reference/distributed-pubsub.md#missed-and-doubled-publications",
 	"Subscriptions not confirmed": "docs/hierarchies.md#troubleshooting",
 	"PSMODE(COMPAT)":              "docs/hierarchies.md#troubleshooting",
 	"PSMODE(DISABLED)":            "docs/hierarchies.md#troubleshooting",

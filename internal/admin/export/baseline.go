@@ -54,12 +54,13 @@ func keyText(k qmgr.Key) string {
 	return string(k.Class) + " " + strings.ReplaceAll(k.Name, objdef.KeySep, " ")
 }
 
-// describeScope writes what the commands do not say: that they are a selection, or which defaults are gone.
+// describeScope writes what the commands do not say: that they are a selection, or which neighbors and defaults they lack.
 func (e *exporter) describeScope() {
 	if cmp.Or(e.o.Export, "all") != "all" || cmp.Or(e.o.Type, "all") != "all" || e.o.Name != "" {
 		e.comment(partialComment)
 		return
 	}
+	e.warnOfNeighbors()
 	baseline, err := Baseline(e.m)
 	e.err = cmp.Or(e.err, err)
 	var gone []string

@@ -49,6 +49,9 @@ func (s *Service) Compared(cluster string) bool {
 	return s.view.Load().clusters[cluster].compared
 }
 
+// Current implements directory.Directory.
+func (s *Service) Current(cluster string) bool { return s.view.Load().clusters[cluster].current }
+
 // AwaitsRepository implements directory.Directory.
 func (s *Service) AwaitsRepository(cluster string) bool {
 	return s.view.Load().clusters[cluster].awaitsRepository
@@ -72,7 +75,7 @@ func (s *Service) Watch(fn func()) {
 
 func (s *Service) notifyWatchers(old, next *view) {
 	sameState := func(a, b clusterState) bool {
-		return a.compared == b.compared && a.awaitsRepository == b.awaitsRepository
+		return a.compared == b.compared && a.current == b.current && a.awaitsRepository == b.awaitsRepository
 	}
 	sameProgress := old.synced() == next.synced() && maps.EqualFunc(old.clusters, next.clusters, sameState)
 	if sameProgress && maps.EqualFunc(old.others, next.others, slices.Equal) && reflect.DeepEqual(old.topics, next.topics) {

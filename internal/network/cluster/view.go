@@ -33,7 +33,7 @@ type view struct {
 type clusterState struct {
 	own                 *repos.Set
 	joined, synced      bool
-	compared            bool
+	compared, current   bool
 	awaitsRepository    bool
 	confirmed, answered uint64
 	latest              map[string]string // by name: the QMID created last
@@ -67,7 +67,7 @@ func (r *repository) buildView(old *view) *view {
 	}
 	for _, cluster := range r.clusters() {
 		m := r.machines[cluster]
-		v.clusters[cluster] = clusterState{m.Own(), m.Joined(), m.Synced(), m.Compared(), m.AwaitsRepository(),
+		v.clusters[cluster] = clusterState{m.Own(), m.Joined(), m.Synced(), m.Compared(), m.Current(), m.AwaitsRepository(),
 			m.Confirmed(), m.Answered(), map[string]string{}}
 		for _, set := range m.Sets() {
 			v.clusters[cluster].latest[set.Name] = set.QMID

@@ -27,6 +27,9 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	if d.From == e.m.Name() {
 		return malformed(errors.New("the sender has this queue manager's name; check the queue manager names and aliases"))
 	}
+	if e.showsForgotten(e.view.Load(), d.Message) {
+		e.reportForgotten(d.Message)
+	}
 	if err := e.checkAddressee(ctx, d.Message); err != nil {
 		return err
 	}

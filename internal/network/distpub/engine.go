@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
@@ -64,11 +65,13 @@ type Engine struct {
 	view      atomic.Pointer[view]
 	exchanges exchanges
 	statuses  peerStatuses
+	incidents incident.Table
 	stop      func()
 
 	runID    uint32             // see hierarchy.Entry
 	entries  atomic.Uint64      // the last number in this run
 	arrivals hierarchy.Arrivals // used only by the reader of publications
+	recent   arrivalTable       // likewise
 
 	pending  pending
 	retrying atomic.Bool // the last maintenance run failed
@@ -87,13 +90,17 @@ type Engine struct {
 	repairs   repairs
 	recovery  recovering
 	move      move
+	bypass    bypass
+
+	topicWatch *topicWatch // nil unless a restored cluster member may lack clustered topics
 }
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
 type view struct {
 	routing.View
-	recovery recovering
-	awaited  sync.Map // the members that a routing.Uncovered note has named in the log
+	recovery   recovering
+	topicWatch *topicWatch
+	awaited    sync.Map // the members that a routing.Uncovered note has named in the log
 }
 
 // New creates an engine and adds it to the options of a queue manager. dir may be nil; otherwise its component must
@@ -135,6 +142,7 @@ func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	if err := e.loadRecovery(ctx); err != nil {
 		return err
 	}
+	e.startTopicWatch()
 	if e.directory != nil {
 		e.directory.Watch(func() { e.pending.schedule(taskReadClusters) })
 		e.pending.add(taskReadClusters)

@@ -23,7 +23,7 @@ const withoutParent = "until it is ACTIVE, publications stay with this queue man
 
 // Findings implements diagnosis.Source.
 func (e *Engine) Findings(admin bool) []diagnosis.Finding {
-	return slices.Concat(e.recoveryFindings(), e.relationFindings(admin), e.switchFindings(), e.silenceFindings())
+	return slices.Concat(e.recoveryFindings(), e.relationFindings(admin), e.switchFindings(), e.silenceFindings(), e.incidentFindings())
 }
 
 // Outlook implements diagnosis.PubSub.

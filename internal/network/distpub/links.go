@@ -23,6 +23,7 @@ type link struct {
 	proxysub.Link
 	generation string               // changes when the relation or the cluster member is a new one
 	reported   bool                 // a complete snapshot has arrived
+	late       bool                 // publications had flowed before it was created; see bypass
 	members    int                  // see proxysub.Update
 	probed     []pubsub.Pattern     // the probes that it has confirmed
 	successor  proxysub.Incarnation // the last for which the channels to it were retried
@@ -36,7 +37,7 @@ type link struct {
 const reminderLifetime = int32(2 * hierarchy.MaxReminder / (time.Second / 10))
 
 func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
-	l, x := &link{generation: generation}, e.exchanges.with(peer)
+	l, x := &link{generation: generation, late: e.bypass.unlinked.Load()}, e.exchanges.with(peer)
 	x.sender.Resume()
 	if x.receiver.Receipt().Series != 0 {
 		l.restarted = new(e.newRequest())
@@ -48,7 +49,8 @@ func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
 // updateView publishes the topology, and creates and drops links to match it.
 func (e *Engine) updateView() {
 	r := &e.relations
-	v := &view{recovery: e.recovery, View: routing.View{
+	e.updateBypass()
+	v := &view{recovery: e.recovery, topicWatch: e.topicWatch, View: routing.View{
 		Self: e.m.Name(), Linked: map[pubsub.Peer]bool{}, Recovery: e.recovery.forRouting(),
 		State: r.state, Neighbors: r.state.Neighbors(), Provisional: !r.loaded && !r.copied,
 		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs, KnownSince: e.clusters.knownSince(),

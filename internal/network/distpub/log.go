@@ -23,6 +23,8 @@ const (
 	msgProxyDeleted      = "AMQ5833W"
 	msgRelationChanged   = "AMQ5834I"
 	msgUnconfirmed       = "AMQ5835W"
+	msgMissed            = "AMQ5838W"
+	msgDoubled           = "AMQ5839W"
 	msgUnreachable       = "AMQ5821E"
 	msgRefused           = "AMQ5822E"
 	msgProxyFailed       = "AMQ5826E"

@@ -123,6 +123,8 @@ func (e *Engine) maintain(ctx context.Context) {
 	if len(e.links) > 0 && e.pending.take(taskReadTopics) {
 		e.readTopics()
 	}
+	e.maintainTopicWatch()
+	e.followForgotten()
 	e.repairRestored()
 	e.requestDeleted()
 	err = errors.Join(err, e.maintainRecovery(ctx), e.maintainMove(ctx))

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -31,6 +33,8 @@ import (
 //  6. The core retains it if it says so, and puts it for the local subscriptions and for the queue managers that
 //     routing.View.Copies chooses. Those puts and the get are one unit of work. It is discarded instead if its topic has
 //     SUBSCOPE(QMGR) here.
+//  7. It is reported if it has also come by another route, or if this topic host may have chosen the wrong epoch for it. In the
+//     second case a persistent one is dead-lettered as well.
 //
 // A replay is a retained publication that is sent again from where it is stored. Step 3 accepts it from any present neighbor, whatever
 // its epoch, and step 4 is skipped: in step 6 the core compares versions, and drops it if it is not news. A global clear is a replay
@@ -71,6 +75,8 @@ type arrival struct {
 	e       *Engine
 	content *qmgr.RemotePublication
 	routed  routing.Publication
+
+	delivered bool // step 6 has succeeded
 }
 
 func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
@@ -91,7 +97,33 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if err := a.receive(ctx); err != nil {
 		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", content.Topic, d.From, err)
 	}
-	return nil
+	if !a.delivered {
+		return nil
+	}
+	v := e.view.Load() // step 7
+	a.checkTwoRoutes(v)
+	return a.checkEpoch(v)
+}
+
+// checkEpoch returns a doubt if a child that has moved may miss a persistent publication. The dead letter has the epoch of the put
+// time, so a retry takes the routes from before the move, and is not dead-lettered again.
+func (a *arrival) checkEpoch(v *view) error {
+	if a.routed.Header.Epoch != 0 || v.State.Epoch == 0 { // spares ordinary publications the clock
+		return nil
+	}
+	atPut, doubts := v.DoubtsEpoch(a.routed, a.e.m.Clock().Now())
+	if !doubts {
+		return nil
+	}
+	a.e.report(incident.Subject{Cause: incident.GuessedEpoch, Peer: a.Sender()}, incident.Instant(time.Unix(0, a.content.PutNanos())))
+	if !a.persistent() {
+		return nil
+	}
+	m, header := *a.Message, *a.Publication
+	m.Publication, header.Epoch = &header, atPut
+	cause := fmt.Errorf("the publication on %.200q from %s was passed on, but a child that has moved since its put may miss it. "+
+		"A retry reaches that child, and gives other subscribers a second copy", a.content.Topic, a.From)
+	return doubt{cause, mqi.MQRC_NO_SUBSCRIPTION, append(m.Encode(), a.payload...)}
 }
 
 // receive takes a publication from another queue manager through steps 2 to 6.
@@ -107,7 +139,7 @@ func (a *arrival) receive(ctx context.Context) error {
 	}
 	v := a.e.view.Load()
 	admission := v.Admit(live{a.e}, a.routed)
-	a.e.log.notes(v, admission.Notes)
+	a.e.reportNotes(v, admission.Notes)
 	if admission.Action != routing.Deliver {
 		return a.refuse(admission)
 	}
@@ -169,6 +201,7 @@ func (a *arrival) discardIfDuplicate() (discarded bool) {
 		return false
 	}
 	a.countDiscard(discard.NoSubscriber)
+	a.e.noteOverlap(a.From)
 	a.e.log.logf(zerolog.WarnLevel, msgUnconfirmed, a.From, "publications of %s arrive from both %s and %s, because overlapping changes "+
 		"of PARENT have formed a temporary loop. The later copies are discarded, and publications may be missing", h.Path[0], other, a.From)
 	return true
@@ -196,6 +229,7 @@ func (a *arrival) deliver() error {
 	if err != nil {
 		return judged{err, result.Verdict, result.Refuser}
 	}
+	a.delivered = true
 	if result.NotRetained {
 		a.e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but "+
 			"not retained here, because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run "+
@@ -220,7 +254,7 @@ func (a *arrival) oweClear(string, []pubsub.Peer) []pubsub.Forward {
 func (a *arrival) passClear(string) []pubsub.Forward {
 	v := a.e.view.Load()
 	copies, notes := v.PassClear(live{a.e}, a.routed, a.e.m.Clock().Now())
-	a.e.log.notes(v, notes)
+	a.e.reportNotes(v, notes)
 	return copies
 }
 

@@ -23,6 +23,13 @@ type rejection struct {
 	reason mqi.RC
 }
 
+// doubt is the result for a message that has been processed, but may not have reached everyone. data is dead-lettered for it.
+type doubt struct {
+	error
+	reason mqi.RC
+	data   []byte
+}
+
 // judged is an error whose handler has decided whether to retry.
 type judged struct {
 	error
@@ -217,6 +224,9 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 	} else {
 		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn, &r.blockages, exhausted})
 	}
+	if d, ok := errors.AsType[doubt](err); ok {
+		return r.deadLetterCopy(ctx, m, d)
+	}
 	rejected, ok := errors.AsType[rejection](err)
 	if !ok {
 		return err
@@ -230,6 +240,24 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 		r.log.notDeadLettered(r.queue, m, err, o.Dropped, "is discarded, being nonpersistent")
 	default:
 		r.deadLettered(m, o.Queue, rejected.reason, err)
+	}
+	return nil
+}
+
+// deadLetterCopy does not let an unusable dead-letter queue hold up the message's other receivers.
+func (r *reader) deadLetterCopy(ctx context.Context, m *message, d doubt) error {
+	u := r.undelivered(m, d.reason)
+	u.Data, u.SystemQueue = d.data, true
+	switch o, failure := mover.DeadLetter(ctx, r.in.conn, u); {
+	case failure == nil:
+		r.counters.deadLetters.Add(1)
+		r.log.errorf(msgDeadLettered, r.queue, "a copy of message %X on %s is put on dead-letter queue %s with %s: %v",
+			m.MD.MsgID[:], r.queue, o.Queue, describe(d.reason), d)
+	case mover.ClassOf(failure).MustWait():
+		return failure
+	default:
+		r.log.errorf(msgNotDeadLettered, r.queue, "no copy of message %X on %s can be dead-lettered (%v): %v. Set DEADQ to a usable queue",
+			m.MD.MsgID[:], r.queue, failure, d)
 	}
 	return nil
 }

@@ -70,8 +70,11 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	e.turn.Lock()
 	defer e.turn.Unlock()
 	e.recovery.Original = proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
-	stored := proxysub.Recovery{Self: e.recovery.Original}
-	err := e.m.RangeState(store.TableMeta, []byte(recoveryKey), func(_, data []byte) error { return json.Unmarshal(data, &stored) })
+	stored, startedBefore := proxysub.Recovery{Self: e.recovery.Original}, false
+	err := e.m.RangeState(store.TableMeta, []byte(recoveryKey), func(_, data []byte) error {
+		startedBefore = true
+		return json.Unmarshal(data, &stored)
+	})
 	if err != nil {
 		return err
 	}
@@ -82,6 +85,11 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 		inBackup := recovery.State{Recovery: stored, Original: e.recovery.Original}
 		err = e.storeRecovery(ctx, inBackup.AfterRestore(restoreOf(mark.Mode), e.sharesTopics(), e.recoveryFacts()))
 	} else {
+		if startedBefore {
+			e.bypass.resume(stored)
+		} else { // the start does not wait for the store, which may be full
+			e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: []byte("{}")})
+		}
 		stored.Backlog = stored.Backlog || stored.Resumable // a wait for room is not stored
 		e.enterPhase(stored)
 	}
@@ -120,6 +128,8 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 }
 
 func (e *Engine) storeRecovery(ctx context.Context, next proxysub.Recovery) error {
+	e.updateBypass()
+	next.Bypassed = e.bypass.beforeRecovery || e.bypass.unlinked.Load()
 	value, _ := json.Marshal(next) // plain data always encodes
 	err := e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: value}).Wait(context.WithoutCancel(ctx))
 	if err == nil {
@@ -250,7 +260,13 @@ func (e *Engine) parentToFollow() string {
 
 // checkHold returns errHeld if a publication must stay on its queue.
 func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error) {
-	if v := e.view.Load(); v.recovery.ShowsLoss(m, &v.State) || v.recovery.Phase == proxysub.Holding {
+	v := e.view.Load()
+	if e.showsForgotten(v, m) {
+		e.turn.Lock()
+		e.reportForgotten(m)
+		e.turn.Unlock()
+	}
+	if v.recovery.ShowsLoss(m, &v.State) || v.recovery.Phase == proxysub.Holding {
 		e.turn.Lock()
 		err = e.checkAddressee(ctx, m)
 		e.turn.Unlock()

@@ -165,7 +165,7 @@ func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record,
 	v := n.e.view.Load()
 	r := routing.Replay{To: to, Topic: topic, HasBody: held.Body, Cleared: held.Cleared, Subscribed: subscribed, Repair: repair}
 	header, notes := v.ReplayHeader(live(n), r, n.e.m.Clock().Now())
-	n.e.log.notes(v, notes)
+	n.e.reportNotes(v, notes)
 	return header
 }
 

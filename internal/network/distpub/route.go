@@ -19,7 +19,7 @@ import (
 // Distributing implements qmgr.Distributor.
 func (e *Engine) Distributing() bool {
 	v := e.view.Load()
-	return len(v.Peers) > 0 || v.recovery.hold != nil
+	return len(v.Peers) > 0 || v.recovery.hold != nil || v.topicWatch != nil
 }
 
 // Route implements qmgr.Distributor.
@@ -37,11 +37,17 @@ func (e *Engine) Route(topic string, interested []pubsub.Peer, out qmgr.Outgoing
 // copies returns the copies of a publication that is being sent.
 func (e *Engine) copies(p routing.Publication, interested []pubsub.Peer) []pubsub.Forward {
 	v := e.view.Load()
+	if v.topicWatch != nil && p.From == proxysub.Local {
+		e.watchPublication(v, p.Topic)
+	}
+	if v.recovery.Phase == proxysub.Holding && !pubsub.IsAdminTopic(p.Topic) { // it is nonpersistent, or could not be held
+		e.bypass.unlinked.Store(true)
+	}
 	if p.EntersHierarchy() {
 		p.Header.Entry = hierarchy.Entry{Run: e.runID, Number: e.entries.Add(1)}
 	}
 	copies, notes := v.Copies(live{e}, p, interested, e.m.Clock().Now())
-	e.log.notes(v, notes)
+	e.reportNotes(v, notes)
 	for i, f := range copies {
 		if f.Kind != pubsub.Offered {
 			continue
@@ -90,11 +96,13 @@ func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
 		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
 }
 
-// notes logs the notes of a decision that was made with a view.
-func (l logger) notes(v *view, notes []routing.Note) {
+// reportNotes logs the notes of a decision that was made with a view.
+func (e *Engine) reportNotes(v *view, notes []routing.Note) {
+	l := e.log
 	for _, n := range notes {
 		switch n.Kind {
 		case routing.Unowned:
+			e.noteOverlap(n.QMgr)
 			l.logf(zerolog.WarnLevel, msgUnconfirmed, n.QMgr, "a publication does not cross the relation to parent %s, "+
 				"because its publisher had not heard of an earlier change of that hierarchy, and it could loop. "+
 				"Subscribers beyond the relation miss it", n.QMgr)

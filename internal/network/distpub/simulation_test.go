@@ -86,6 +86,7 @@ type site struct {
 func (s *site) Now() time.Time       { return s.Clock.Now().Add(time.Duration(s.skew.Load())) }
 func (s *site) Complete(string) bool { return true }
 func (s *site) Compared(string) bool { return true }
+func (s *site) Current(string) bool  { return true }
 func (s *site) Watch(changed func()) { s.directoryChanged = changed }
 
 func (s *site) AwaitsRepository(string) bool { return false }

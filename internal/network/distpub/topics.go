@@ -16,6 +16,7 @@ import (
 
 // clusters is what was last read from the cluster directory.
 type clusters struct {
+	current  bool // during a topicWatch: the topics are those of a full repository, not of the backup
 	topics   []directory.Topic
 	table    *topicroute.Table
 	members  map[pubsub.Peer]clusterMember // those that are peers
@@ -62,6 +63,7 @@ func (e *Engine) TopicsChanged() { e.pending.schedule(taskReadTopics) }
 func (e *Engine) readClusters() {
 	c := &e.clusters
 	e.pending.add(taskReadTopics)
+	c.current = e.topicWatch != nil && e.directoryIsCurrent() // read first, so that it holds for the topics
 	if topics := e.directory.Topics(); !reflect.DeepEqual(topics, c.topics) {
 		c.topics, c.table = topics, topicroute.New(e.m.Name(), topics)
 		e.m.Topics().SetClustered(topicObjects(topics))

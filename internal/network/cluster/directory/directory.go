@@ -36,6 +36,8 @@ type Directory interface {
 	Complete(cluster string) bool
 	// Compared reports whether another full repository has supplied its records. A full repository is complete without that.
 	Compared(cluster string) bool
+	// Current reports whether that has happened since the queue manager started.
+	Current(cluster string) bool
 	// AwaitsRepository reports whether another full repository is defined or known, and none has supplied its records yet.
 	AwaitsRepository(cluster string) bool
 	// Topics returns the clustered topics in effect.

@@ -63,6 +63,7 @@ type Machine struct {
 
 	seq             uint64
 	asked, answered uint64 // numbers of Query events
+	current         bool   // see Current
 	timers
 
 	now        time.Time
@@ -134,6 +135,9 @@ func (m *Machine) Synced() bool { return m.local.Synced || m.own.Full }
 // Compared reports whether an exchange with another full repository has completed. A full repository is synced without one,
 // because there may be no other.
 func (m *Machine) Compared() bool { return m.local.Synced }
+
+// Current reports whether such an exchange has completed since the start, so that the records are not only the stored ones.
+func (m *Machine) Current() bool { return m.current }
 
 // AwaitsRepository reports whether the first exchange with another full repository is outstanding.
 func (m *Machine) AwaitsRepository() bool {

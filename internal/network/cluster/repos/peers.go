@@ -204,7 +204,7 @@ func (m *Machine) stampOf(qmid string) Stamp {
 
 // noteProgress records completed exchanges with full repositories.
 func (m *Machine) noteProgress() {
-	if m.local.Synced && m.answered >= m.asked && m.local.Confirmed == m.own.Stamp.Version {
+	if m.current && m.local.Synced && m.answered >= m.asked && m.local.Confirmed == m.own.Stamp.Version {
 		return
 	}
 	confirmed := m.own.Full
@@ -213,9 +213,9 @@ func (m *Machine) noteProgress() {
 			continue
 		}
 		confirmed = confirmed || p.holds[m.own.QMID].stamp == m.own.Stamp
-		if (!m.local.Synced || p.query > m.answered) && m.holdsAllOf(p) {
+		if (!m.current || !m.local.Synced || p.query > m.answered) && m.holdsAllOf(p) {
 			m.localDirty = m.localDirty || !m.local.Synced
-			m.local.Synced, m.answered = true, max(m.answered, p.query)
+			m.current, m.local.Synced, m.answered = true, true, max(m.answered, p.query)
 		}
 	}
 	if confirmed && m.local.Confirmed != m.own.Stamp.Version {

@@ -36,6 +36,7 @@ type Recovery struct {
 	Moved        bool            `json:"moved,omitempty"`     // it was restored with the hold off, or that hold is over
 	RestoredAt   time.Time       `json:"restoredAt,omitzero"` // the first start of this incarnation
 	Resumable    bool            `json:"resumable,omitempty"` // the hold has ended before its time was up, and can resume
+	Bypassed     bool            `json:"bypassed,omitempty"`  // a forgotten neighbor may have missed publications before the hold
 	Dismissed    []string        `json:"dismissed,omitempty"` // by RESET QMGR
 }
 

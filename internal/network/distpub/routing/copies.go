@@ -65,7 +65,7 @@ func (r *route) chooseEpoch(clustered bool, now time.Time) {
 	switch {
 	case !r.sharesEpoch():
 		h.Epoch = r.State.Epoch
-	case r.p.From.Cluster != "" && h.Relay && h.Epoch == 0:
+	case r.p.lacksEpoch():
 		h.Epoch = r.epochForMember(now)
 	}
 	if r.p.Replay {
@@ -74,6 +74,23 @@ func (r *route) chooseEpoch(clustered bool, now time.Time) {
 	if clustered && h.At == 0 && r.OlderMembers { // they share no epochs, so the put time takes their place
 		h.At = max(h.Epoch, r.beforePut(now))
 	}
+}
+
+// lacksEpoch reports whether a member that has heard of no epoch leaves the choice to this topic host.
+func (p *Publication) lacksEpoch() bool {
+	return p.From.Cluster != "" && p.Header.Relay && p.Header.Epoch == 0
+}
+
+// DoubtsEpoch reports whether Copies gives a publication a later epoch than that of its put time, which it returns. Either the member's
+// clock is slow, or the publication has waited since before a change of parent. In that case a child that has moved to the member's
+// side misses it. The host cannot tell which, nor whether a distant change was a move.
+func (v *View) DoubtsEpoch(p Publication, now time.Time) (atPut hierarchy.Epoch, doubts bool) {
+	r := route{View: v, p: p}
+	if !p.lacksEpoch() || !r.sharesEpoch() {
+		return 0, false
+	}
+	atPut = max(r.beforePut(now), 1) // 0 would leave the choice to the host again
+	return atPut, atPut < r.epochForMember(now)
 }
 
 // epochForMember stands in for a member that has heard of no epoch. Its publication may have waited since before a move, but not if

@@ -101,6 +101,26 @@ func TestEpochOfCopies(t *testing.T) {
 	})
 }
 
+func TestDoubtsEpoch(t *testing.T) {
+	doubt := func(_ *testing.T, s *situation) string {
+		if atPut, doubts := s.DoubtsEpoch(s.p, now); doubts {
+			return fmt.Sprint(atPut)
+		}
+		return ""
+	}
+	check(t, doubt, []row{
+		{"an unknown member has published before a change", given(from("A@C", 0), relay, publishedAt(19)), "18"},
+		{"or in the same millisecond", given(from("A@C", 0), relay, publishedAt(30)), "29"},
+		{"or after it", given(from("A@C", 0), relay, publishedAt(31)), ""},
+		{"it has become known since", given(from("A@C", 0), knownSince("A@C", 25), relay, publishedAt(19)), "18"},
+		{"it was known by then", given(from("A@C", 0), knownSince("A@C", 15), relay, publishedAt(19)), ""},
+		{"it has chosen the epoch itself", given(from("A@C", 18), relay, publishedAt(19)), ""},
+		{"a retry must have an epoch", given(from("A@C", 0), relay, publishedAt(1)), "1"},
+		{"only a host chooses", given(from("A@C", 0), publishedAt(19)), ""},
+		{"a replay takes the current routes", given(from("A@C", 0), relay, replay, publishedAt(19)), ""},
+	})
+}
+
 func TestCopiesInRecovery(t *testing.T) {
 	check(t, copies, []row{
 		{"a nonpersistent copy may use a tenth", given(awaiting("TOP"), needRoom("TOP")), "TOP offered/10(30 spare)"},
