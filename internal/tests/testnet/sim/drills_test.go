@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A drill is a restore that has the network to itself, so that no other fault can excuse a loss or a delay.
+// A drill is a restore or a move that has the network to itself, so that no other fault can excuse a loss or a delay.
 
 const (
 	rehostDrill   = "move a queue manager"
@@ -18,7 +18,7 @@ const (
 
 	// rehost is the disturbance of rehostDrill. The excuses for lost data do not apply to it.
 	rehost = "restore a backup that lacks nothing"
-	// joinCluster is the disturbance of memberDrill. Nothing is published while the member is outside, so it excuses no loss.
+	// joinCluster is a part of memberDrill and newMemberDrill. Nothing is published while the member is outside.
 	joinCluster = "join the cluster"
 
 	smallDepth = 200
@@ -39,6 +39,7 @@ var drills = []operation{
 	{name: memberDrill, drill: true, run: action.restoreAfterMemberJoins, applies: func(n *node) bool {
 		return n.member && len(n.otherPartialRepositories()) > 0
 	}},
+	{name: newMemberDrill, drill: true, run: action.drillMoveToNewMember, applies: isOutside},
 }
 
 // The callers of these four functions hold world.mu, or run a drill.

@@ -76,6 +76,12 @@ var excuses = []excuse{
 		func(v violation) bool {
 			return v.isLostPublication() && v.afterUnconfirmedSwitch()
 		}},
+	{"move-to-new-member", "A child that moves to a member that its topic host does not know can miss publications, which are dead-lettered",
+		func(v violation) bool {
+			return v.isGuessedDeadLetter() || v.isLostPublication() && v.lostVisiblyInMove()
+		}},
+	{"new-member-clock", "A topic host cannot tell that a new member's publication preceded a move if that member's clock is ahead",
+		violation.seemsLaterThanMove},
 	{"before-first-contact", "Until a neighbor contacts a re-created queue manager, its publications stay local and leave no version",
 		func(v violation) bool {
 			withoutVersion := v.is(wentBack) && v.node == v.message.sender

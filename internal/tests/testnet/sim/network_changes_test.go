@@ -47,8 +47,9 @@ func (w *world) loggedIn(period int, names ...string) disturbances {
 }
 
 // afterUnconfirmedSwitch reports whether the publication may have had the epoch of such a switch, and had to cross it.
+// One that precedes a move to a new member has its own, narrower excuses.
 func (v violation) afterUnconfirmedSwitch() bool {
-	return v.w.unconfirmedSwitches(v.message.period).separating(v).begunBy(v.latestEpoch()).exist()
+	return !v.movesToNewMember().exist() && v.w.unconfirmedSwitches(v.message.period).separating(v).begunBy(v.latestEpoch()).exist()
 }
 
 // unconfirmedSwitches selects the logged ones whose move has met another disturbance. A move alone must be confirmed.

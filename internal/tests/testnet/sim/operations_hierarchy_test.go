@@ -18,11 +18,9 @@ func setParent(name string) string { return "ALTER QMGR PARENT('" + name + "')" 
 var hierarchyOperations = []operation{
 	{name: join, claim: "parent", applies: func(n *node) bool { return !n.joined }, run: action.join},
 	{name: move, claim: "parent", applies: func(n *node) bool { return len(n.newParents()) > 0 }, run: func(a action) {
-		a.w.locked(func() {
-			a.from, a.to = a.node.parent, pick(a.rand, a.node.newParents()...)
-			a.node.parent = a.to
-		})
-		a.node.insist(setParent(a.node.parent.name))
+		var parent *node
+		a.w.locked(func() { parent = pick(a.rand, a.node.newParents()...) })
+		a.moveTo(parent)
 	}},
 	{name: mistypeParent, claim: "parent", applies: hasParent, run: func(a action) {
 		a.change(setParent("TYPO"), setParent(a.node.parent.name))
@@ -35,6 +33,11 @@ var hierarchyOperations = []operation{
 func (a action) join() {
 	a.w.locked(func() { a.node.joined = true })
 	a.node.insist(setParent(a.node.parent.name))
+}
+
+func (a action) moveTo(parent *node) {
+	a.w.locked(func() { a.from, a.to, a.node.parent = a.node.parent, parent, parent })
+	a.node.insist(setParent(parent.name))
 }
 
 // The callers of the functions below hold world.mu, except that of awaitingProxies.

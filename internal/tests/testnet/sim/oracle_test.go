@@ -41,6 +41,8 @@ const (
 	inDoubt      breach = "in doubt until RESOLVE CHANNEL"
 	leftOver     breach = "left over"
 	failed       breach = "failed"
+
+	needlessWarning breach = "a warning without a cause"
 )
 
 type violation struct {
@@ -103,6 +105,7 @@ func (w *world) verify() {
 			w.checkUndisturbed(m)
 		}
 	}
+	w.checkWarnings()
 }
 
 func (n *node) checkLeftovers() {
@@ -270,6 +273,7 @@ func (w *world) checkLogEntry(n *node, entry string) {
 		w.violate(failed, n, nil, "%s", entry)
 	}
 	w.noteChange(n, entry)
+	w.noteWarning(n, entry)
 	if found := advisedDefinition.FindStringSubmatch(entry); found != nil {
 		n.advice.Store(found[1], found[0])
 	}

@@ -29,11 +29,13 @@ type shape struct {
 	backoutThreshold    int         // of the queues that flows and publish/subscribe read; 0 for the defaults
 	trigger             string      // TRIGTYPE of the queue IN; blank for a consumer that always waits
 	latency, syncTime   time.Duration
+	openingSeed         uint64 // for the choices of newMemberDrill
 }
 
 type nodeShape struct {
 	member    bool // of cluster C, whose full repositories are A and B
 	topicHost bool
+	outside   bool // it joins the cluster in newMemberDrill, before the first step
 	childOf   int  // unless it is A or a member
 	late      bool // it names its parent in a step
 	skew      time.Duration
@@ -67,7 +69,7 @@ func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 // generate uses few kinds of operation and traffic in each plan, so that they meet often.
 func generate(seed uint64) plan {
 	r := newRand(seed)
-	p := plan{shape: generateShape(r)}
+	p := plan{shape: generateShape(r).generateNewMember(seed)}
 	names := []string{pick(r, restart, restart, crash, resetConnections), pick(r, stopChannel, cut, blockSystemQueue)}
 	for range 2 + r.IntN(5) {
 		name := pick(r, operationNames(hostFaults, queueOperations, systemOperations, topicOperations, flowOperations)...)
@@ -200,6 +202,8 @@ func (s shape) String() (text string) {
 		switch {
 		case n.topicHost:
 			role = "in cluster C, and defines topic t with CLROUTE(" + s.route + ")"
+		case n.outside:
+			role = "about to join cluster C"
 		case n.member:
 			role = "in cluster C"
 		case i == 0 || n.late:

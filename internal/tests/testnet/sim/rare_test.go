@@ -39,6 +39,8 @@ var loggedStates = map[string]string{
 	"a lost hierarchy state was restored":          "AMQ5820W",
 	"a move was confirmed":                         confirmedSwitch,
 	"a move switched unconfirmed":                  unconfirmedSwitch,
+	"a topic host doubted its choice of epoch":     guessedEpoch,
+	"a forgotten neighbor was reported":            forgottenNeighbor,
 	"a removed member rejoined":                    "has rejoined after its removal",
 	"a re-created member replaced its former self": "two queue managers are named",
 }
@@ -47,7 +49,7 @@ func rareStates() []string {
 	seen := []string{callCutByCrash, refusedForSpace, deadLetterRetried, aggregationTimedOut, startedInDoubt, punctualAfterRehost,
 		timeoutJudged, triggeredBy + "FIRST", triggeredBy + "EVERY", triggeredBy + "DEPTH", systemQueueDeleted, addressChanged,
 		directTopicMoved, restoredWithHold, restoredWithoutHold, heldAfterJoin, heldAfterMemberJoined, waitedForRoom, roomMade,
-		guessDismissed}
+		guessDismissed, movedToNewMember}
 	return append(seen, slices.Sorted(maps.Keys(loggedStates))...)
 }
 

@@ -87,12 +87,12 @@ func (n *node) unsettled() string {
 			return fmt.Sprintf("the relation with %s is %s", r["QMNAME"], r["STATUS"])
 		}
 	}
-	if n.member {
+	if n.member && !n.outside {
 		var known, members []string
 		for _, m := range n.display("CLUSQMGR(*) CONNAME") {
 			known = append(known, m["CLUSQMGR"]+" at "+m["CONNAME"])
 		}
-		for _, m := range n.w.nodesWhere(isMember) {
+		for _, m := range n.w.nodesWhere(func(o *node) bool { return o.member && !o.outside }) {
 			members = append(members, m.name+" at "+m.connName())
 		}
 		slices.Sort(known)

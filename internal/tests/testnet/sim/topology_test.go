@@ -157,11 +157,20 @@ func (n *node) membership() (s script) {
 	if n.index < 2 {
 		s.add("ALTER QMGR REPOS(C)")
 	}
-	repository, attrs := n.repository(), n.w.shape.channelAttrs
-	s.add("DEFINE CHANNEL(TO.%s) CHLTYPE(CLUSRCVR) CLUSTER(C) CONNAME('%s') %s", n, n.connName(), attrs)
-	s.add("DEFINE CHANNEL(TO.%s) CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s') %s", repository, repository.connName(), attrs)
+	const receiver = "DEFINE CHANNEL(TO.%s) CHLTYPE(CLUSRCVR) CLUSTER('%s') CONNAME('%s') %s"
+	if n.outside {
+		s.add(receiver, n, " ", n.connName(), n.w.shape.channelAttrs)
+		return s
+	}
+	s.add(receiver, n, "C", n.connName(), n.w.shape.channelAttrs)
+	s.add("%s", n.senderTo(n.repository()))
 	if n.topicHost {
 		s.add("%s", n.w.shape.defineTopic())
 	}
 	return s
+}
+
+func (n *node) senderTo(repository *node) string {
+	return fmt.Sprintf("DEFINE CHANNEL(TO.%s) CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s') %s", repository, repository.connName(),
+		n.w.shape.channelAttrs)
 }

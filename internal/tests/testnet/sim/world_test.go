@@ -34,6 +34,7 @@ type world struct {
 	period       int  // counts the moments at which the network was found settled
 	disturbances []*disturbance
 	logged       disturbances // see noteChange
+	warnings     []warning
 	messages     []*message
 	violations   []violation
 	reached      map[string]int       // rare states
@@ -77,6 +78,9 @@ func inVirtualTime(t *testing.T, s shape, limit time.Duration, run func(*world))
 
 func (p plan) run(t *testing.T) *world {
 	return simulate(t, p.shape, func(w *world) {
+		if slices.ContainsFunc(w.nodes, isOutside) {
+			w.operate(step{operation: newMemberDrill, seed: p.openingSeed})
+		}
 		for _, s := range p.steps {
 			w.step(s)
 		}
