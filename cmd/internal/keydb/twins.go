@@ -133,8 +133,10 @@ func writeDatabase(name string, data []byte, like fs.FileInfo) error {
 		_ = t.useHardLink() // without hard links, the database stays as it was created
 		return nil
 	}
-	if err := t.relink(os.Link, t.suffixed, t.bare); err != nil { // of two copies, the queue manager relies on this one's group
-		return fmt.Errorf("%s and %s are copies of one database, and cannot be linked; remove one of them: %w", t.bare, t.suffixed, err)
+	if !t.isHardLink() { // of two copies, the queue manager relies on the group of the suffixed one
+		if err := t.relink(os.Link, t.suffixed, t.bare); err != nil {
+			return fmt.Errorf("%s and %s are copies of one database, and cannot be linked; remove one of them: %w", t.bare, t.suffixed, err)
+		}
 	}
 	if err := t.useSymlink(); err != nil {
 		return err
