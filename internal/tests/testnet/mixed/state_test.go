@@ -63,7 +63,7 @@ func TestRecoveryDataOfEachRelease(t *testing.T) {
 		link(a, c)
 		sender := "DEFINE CHANNEL(A.C) CHLTYPE(SDR) XMITQ(C) SHORTTMR(1) CONNAME('" + c.ConnName() + "')"
 		a.MQSC("DELETE CHANNEL(A.C)")
-		restore := a.BackUp()
+		restore := a.BackUpOnline()
 		a.MQSC("%s", sender)
 		c.MQSC("DEFINE SUB(S) TOPICSTR('NEWS/B') DEST(IN) PSPROP(NONE)\nALTER QMGR PARENT(A)")
 		awaitParent(c, a)
