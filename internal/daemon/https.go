@@ -82,7 +82,8 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	return nil
 }
 
-// countFailedHandshake ignores the generated certificate, because a browser abandons handshakes with it even after its user has accepted it.
+// countFailedHandshake ignores the generated certificate, because a browser abandons handshakes with it even after
+// its user has accepted it.
 func (d *daemon) countFailedHandshake(c net.Conn, state http.ConnState) {
 	if state != http.StateClosed || !d.security.keys.Loaded() {
 		return

@@ -120,7 +120,8 @@ func (d *daemon) listenerWarnings() (warnings []string) {
 func (d *daemon) listenerFindings() (list []diagnosis.Finding) {
 	for _, o := range d.qm.List("*", qmgr.ClassListener) {
 		if st, _ := o.RunStatus(); st.Failure != "" {
-			list = append(list, diagnosis.Finding{Severe: true, Kind: "listener", Name: o.Name, Problem: diagnosis.NotListening, Cause: st.Failure})
+			list = append(list, diagnosis.Finding{Severe: true, Kind: "listener", Name: o.Name,
+				Problem: diagnosis.NotListening, Cause: st.Failure})
 		}
 	}
 	return list

@@ -130,7 +130,8 @@ func (s *security) compareKeys(inUse *tlsconfig.Keys) (list []diagnosis.Finding)
 		return []diagnosis.Finding{s.managerFinding(false, diagnosis.KeysUnreadable, "keys and certificates cannot be read: "+err.Error())}
 	}
 	pending := func(what string) {
-		list = append(list, s.managerFinding(false, diagnosis.NotInEffect, "a change of the "+what+" is not in effect yet; run "+refreshKeys))
+		list = append(list, s.managerFinding(false, diagnosis.NotInEffect,
+			"a change of the "+what+" is not in effect yet; run "+refreshKeys))
 	}
 	certificatesDiffer, listsDiffer := inUse.Compare(stored)
 	if certificatesDiffer {

@@ -84,7 +84,8 @@ func TestCertificateExpiryIsReported(t *testing.T) {
 	for i := range 8 {
 		r.installCertificate(fmt.Sprintf("ssl/unused%d.pem", i), -year, -time.Duration(i+2)*day)
 	}
-	if warnings := r.Status().Warnings; len(warnings) != 4 || !strings.Contains(warnings[0], "spare") || !strings.Contains(warnings[3], "6 more") {
+	warnings := r.Status().Warnings
+	if len(warnings) != 4 || !strings.Contains(warnings[0], "spare") || !strings.Contains(warnings[3], "6 more") {
 		t.Errorf("warnings of nine certificates: %q", warnings)
 	}
 }
