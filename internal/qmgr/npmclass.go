@@ -85,7 +85,7 @@ func (d *delays) survives(rec store.Rec) bool {
 		return false
 	}
 	isHigh := func(queue, manager string) bool {
-		r, rc := d.m.resolveMessage(nil, manager, queue, head, body)
+		r, rc := d.m.resolveMessage(&uow{}, manager, queue, head, body)
 		if rc != 0 {
 			return true // its class is unknown, and the route may return, as when a member rejoins its cluster
 		}

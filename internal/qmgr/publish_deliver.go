@@ -307,7 +307,7 @@ func (m *Manager) putCopy(u *uow, p *publication, s *pubsub.Sub, cfg *subCfg, h 
 	var r *resolved
 	if q == nil {
 		var rc mqi.RC
-		if q, r, rc = m.destination(u.dry, cfg, h, body); rc != 0 {
+		if q, r, rc = m.destination(u, cfg, h, body); rc != 0 {
 			return rc
 		}
 	}
@@ -360,7 +360,7 @@ func (m *Manager) putCopy(u *uow, p *publication, s *pubsub.Sub, cfg *subCfg, h 
 }
 
 // destination finds the queue of a subscription that names one. A plain local queue needs no resolution.
-func (m *Manager) destination(dry *DryRun, cfg *subCfg, h *msghead.Head, body []byte) (*Queue, *resolved, mqi.RC) {
+func (m *Manager) destination(u *uow, cfg *subCfg, h *msghead.Head, body []byte) (*Queue, *resolved, mqi.RC) {
 	if cfg.destQMgr == "" || cfg.destQMgr == m.opt.Name {
 		o := m.Lookup(ClassQueue, cfg.dest)
 		switch {
@@ -371,7 +371,7 @@ func (m *Manager) destination(dry *DryRun, cfg *subCfg, h *msghead.Head, body []
 			return nil, nil, mqi.MQRC_ALIAS_TARGTYPE_CHANGED
 		}
 	}
-	r, rc := m.resolveMessage(dry, cfg.destQMgr, cfg.dest, h, body)
+	r, rc := m.resolveMessage(u, cfg.destQMgr, cfg.dest, h, body)
 	switch {
 	case rc != 0:
 		return nil, nil, rc

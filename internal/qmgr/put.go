@@ -213,6 +213,7 @@ func (p *putting) result() error {
 }
 
 func (p *putting) syncpoint() bool  { return p.pmo.Options&mqi.MQPMO_SYNCPOINT != 0 }
+func (p *putting) inBranch() bool   { return p.syncpoint() && p.c.xa.active != nil }
 func (p *putting) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
 
 // object names the destination in errors.

@@ -92,7 +92,7 @@ func (p *publication) judgeCopy(to mover.Destination, rc mqi.RC, head *msghead.H
 	if mover.Full(rc) && c.awaitedCopy != nil { // the copy's own streaming copy was published
 		failed = *c.awaitedCopy
 	} else if mover.Full(rc) {
-		if r, rc := p.m.resolveMessage(nil, to.QMgr, to.Queue, head, body); rc == 0 {
+		if r, rc := p.m.resolveMessage(&uow{}, to.QMgr, to.Queue, head, body); rc == 0 {
 			length := int(index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body)))
 			r.withStreamingCopy(p.m, length).describeFull(&failed, length, c.work)
 		}

@@ -21,10 +21,11 @@ var putUnits = sync.Pool{New: func() any { return new(putUnit) }}
 // newUnit returns an empty unit of work, which lasts until the put's release.
 func (p *putting) newUnit() *uow {
 	if p.c.dry != nil || !p.c.m.opt.localFastPaths() {
-		return &uow{dry: p.c.dry}
+		return &uow{dry: p.c.dry, inBranch: p.inBranch()}
 	}
 	u := putUnits.Get().(*putUnit)
 	u.puts, u.retained, u.discards = u.onePut[:0], u.oneChange[:0], u.oneDiscard[:0]
+	u.inBranch = p.inBranch()
 	p.pooled = u
 	return &u.uow
 }

@@ -111,7 +111,7 @@ func (m *Manager) reports(h *msghead.Head, body []byte, want, full, feedback int
 
 // putAs puts a message of the queue manager's own by name, as part of u.
 func (m *Manager) putAs(u *uow, qName, qmName string, head *msghead.Head, body []byte) mqi.RC {
-	r, rc := m.resolveMessage(u.dry, qmName, qName, head, body)
+	r, rc := m.resolveMessage(u, qmName, qName, head, body)
 	switch {
 	case rc != 0:
 		return rc

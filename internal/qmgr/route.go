@@ -49,6 +49,7 @@ type RouteMessage struct {
 	MD         *mqi.MD
 	Length     int // including properties
 	Persistent bool
+	InBranch   bool // its unit of work is an XA branch, which cannot prepare a put to a shared queue
 	// Logical is MQPMO_LOGICAL_ORDER: MD has no group identifier yet, and Continues says whether a group is open.
 	Logical, Continues bool
 }
@@ -215,7 +216,7 @@ func (rt *routing) aim(m *Manager, hop Hop) mqi.RC {
 // choose points rt.res at the hop for a message.
 func (rt *routing) choose(m *Manager, msg RouteMessage) mqi.RC {
 	rt.md = *msg.MD // a copy, so that the descriptors of local puts stay off the heap
-	hop, rc := rt.route.Choose(RouteMessage{&rt.md, msg.Length, msg.Persistent, msg.Logical, msg.Continues})
+	hop, rc := rt.route.Choose(RouteMessage{&rt.md, msg.Length, msg.Persistent, msg.InBranch, msg.Logical, msg.Continues})
 	if rc != 0 {
 		return rc
 	}
@@ -238,7 +239,7 @@ func (p *putting) routed() (*handle, mqi.RC) {
 		if md.Persistence != mqi.MQPER_PERSISTENCE_AS_Q_DEF {
 			persistent = md.Persistence == mqi.MQPER_PERSISTENT
 		}
-		rc = rt.choose(c.m, RouteMessage{MD: md, Length: lengthWithProps(md, p.body, props), Persistent: persistent,
+		rc = rt.choose(c.m, RouteMessage{MD: md, Length: lengthWithProps(md, p.body, props), Persistent: persistent, InBranch: p.inBranch(),
 			Logical: pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0, Continues: h.putGroup.Inside()})
 	}
 	if rc != 0 {
@@ -262,15 +263,15 @@ func lengthWithProps(md *mqi.MD, body []byte, props []mqi.Property) int {
 	return len(body)
 }
 
-// resolveMessage finds where one of the queue manager's own puts goes.
-func (m *Manager) resolveMessage(dry *DryRun, qmName, qName string, head *msghead.Head, body []byte) (*resolved, mqi.RC) {
-	r, rc := m.resolveRouted(m.ctx, nil, dry, qmName, qName, mqi.MQOO_OUTPUT)
+// resolveMessage finds where one of the queue manager's own puts goes as part of u.
+func (m *Manager) resolveMessage(u *uow, qmName, qName string, head *msghead.Head, body []byte) (*resolved, mqi.RC) {
+	r, rc := m.resolveRouted(m.ctx, nil, u.dry, qmName, qName, mqi.MQOO_OUTPUT)
 	if rc != 0 || r.routing == nil {
 		return r, rc
 	}
 	props, _ := mqi.DecodeProps(head.Props) // envelope reports properties that cannot be sent
 	return &r.routing.res, r.routing.choose(m, RouteMessage{MD: &head.MD, Length: lengthWithProps(&head.MD, body, props),
-		Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT})
+		Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT, InBranch: u.inBranch})
 }
 
 // resolveTarget resolves a queue name for output without choosing among several destinations.

@@ -32,6 +32,14 @@ func (m *Manager) hasShared(u *uow) bool {
 	return m.opt.Sharing != nil && (slices.ContainsFunc(u.puts, putRef.shared) || slices.ContainsFunc(u.gets, getRef.shared))
 }
 
+// sharedQueue names a shared queue that the unit uses. hasShared must be true.
+func (u *uow) sharedQueue() string {
+	if i := slices.IndexFunc(u.puts, putRef.shared); i >= 0 {
+		return u.puts[i].q.obj.Name
+	}
+	return u.gets[slices.IndexFunc(u.gets, getRef.shared)].q.obj.Name
+}
+
 // needsGroup reports whether the group must commit the unit. Its trigger messages count, so it puts them.
 func (m *Manager) needsGroup(u *uow) bool {
 	if m.opt.Sharing == nil {

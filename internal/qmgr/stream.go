@@ -62,7 +62,7 @@ func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byt
 	if alias := m.aliasOfTopic(&mqi.OD{ObjectName: name}, mqi.MQOO_OUTPUT); alias != nil {
 		return m.publishStreamed(u, alias, &h, body, owner)
 	}
-	r, rc := m.resolveMessage(u.dry, "", name, head, body)
+	r, rc := m.resolveMessage(u, "", name, head, body)
 	switch {
 	case rc != 0:
 		return rc

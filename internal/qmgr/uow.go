@@ -75,6 +75,7 @@ type uow struct {
 	dropsPuts    bool // see applyResets
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 	storesLate   bool // storeEarly has given up
+	inBranch     bool // it is the work of an XA branch, or will join it
 	recovered    bool // it commits a branch that an earlier run prepared
 
 	ended bool // committed, joined to another one or taken back
@@ -123,7 +124,7 @@ func (u *uow) unlatched() {
 
 // part makes a unit that will be joined to this one, or given back alone.
 func (u *uow) part() *uow {
-	return &uow{quiet: u.quiet, latched: u.latched, streamed: u.streamed, dry: u.dry}
+	return &uow{quiet: u.quiet, latched: u.latched, streamed: u.streamed, inBranch: u.inBranch, dry: u.dry}
 }
 
 func (u *uow) put(q *Queue, slot uint32, seq store.Seq, r store.Rec) {
@@ -182,6 +183,7 @@ func (u *uow) get(g getRef) {
 func (c *Conn) begun() *uow {
 	if c.work == nil {
 		u := newSummarizedUnit(c.m.opt.Clock.Now(), c.m.units.Add(1))
+		u.inBranch = c.xa.active != nil
 		c.mu.Lock()
 		c.work = u
 		c.mu.Unlock()

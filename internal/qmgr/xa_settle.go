@@ -120,7 +120,7 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u != nil && m.hasShared(u):
-		m.opt.Log.Warn().Err(errSharedPrepare).Msg("an XA transaction was rolled back")
+		m.opt.Log.Warn().Err(errSharedPrepare).Str("queue", u.sharedQueue()).Msg("an XA transaction was rolled back")
 		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u == nil || u.empty():

@@ -128,6 +128,7 @@ type Shape struct {
 	Len        int // of the data as it will be stored, properties included
 	MD         *mqi.MD
 	Persistent bool
+	InBranch   bool // it is put within an XA branch
 }
 
 // Route is the way of one message.
@@ -147,7 +148,9 @@ func (c Candidates) Choose(m Shape, g Group) (Route, error) {
 	if now != c.igq || version != c.version {
 		return Route{}, c.fail(mqi.MQRC_OBJECT_CHANGED, fmt.Errorf("IGQ or %s was altered after the open; close and open again", IGQQueue))
 	}
-	if !c.igq || m.Len+HeaderLen(m.MD) > g.Queue.limit() {
+	// The group cannot prepare, so an XA branch uses the shared queue only if there is no other transmission queue.
+	needsChannel := m.InBranch && c.target.RC == 0
+	if !c.igq || needsChannel || m.Len+HeaderLen(m.MD) > g.Queue.limit() {
 		if c.target.RC != 0 {
 			return Route{}, c.fail(mqi.MQRC_MSG_TOO_BIG_FOR_Q, fmt.Errorf("too long for %s, and %s has no other transmission queue", IGQQueue, c.target.QMgr))
 		}

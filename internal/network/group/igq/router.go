@@ -77,7 +77,7 @@ func choose(g Group, paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m 
 	if md.MsgFlags == 0 { // the put resets the other version 2 fields, so no MQMDE is stored
 		md.Version = mqi.MQMD_VERSION_1
 	}
-	path, err := paths.Choose(xmitq.Shape{Len: m.Length, MD: &md, Persistent: m.Persistent}, state)
+	path, err := paths.Choose(xmitq.Shape{Len: m.Length, MD: &md, Persistent: m.Persistent, InBranch: m.InBranch}, state)
 	if explain != nil {
 		explain(describe(path, state, err))
 	}
