@@ -23,6 +23,8 @@ type Sharing interface {
 	IsAbsent(member string) bool
 	// Peers lists the other members, as last seen.
 	Peers() []string
+	// Removed lists the former members, and names the member that dead-letters their messages. That is "" if none is active.
+	Removed() (members []string, leader string)
 	// PutForChannel counts a put to a private transmission queue if it is for another member, and reports whether it is.
 	PutForChannel(qmgrName string) bool
 	// Sent returns the counts for each of the other members.

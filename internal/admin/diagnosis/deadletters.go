@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
@@ -29,4 +30,18 @@ func whyDead(q *qmgr.Queue, d *qmgr.Def, admin bool) string {
 		return "each message names its reason"
 	}
 	return "the reasons include " + Some(reasons)
+}
+
+// DeadLetterObstacle says why the definitions allow no dead letter, with the remedy, or returns "". It does not follow an alias
+// or a remote queue.
+func DeadLetterObstacle(m *qmgr.Manager) string {
+	name := m.QmgrDef().Get("DEADQ")
+	if objdef.Blank(name) {
+		return "no dead-letter queue is set; set one with ALTER QMGR DEADQ(name)"
+	}
+	_, rc := objdef.Availability(QueueDef(m, name))
+	if rc == 0 || rc == mqi.MQRC_Q_TYPE_ERROR {
+		return ""
+	}
+	return fmt.Sprintf("the dead-letter queue %s gives reason %s; repair it, or set another DEADQ", name, trace.ReasonText(rc))
 }

@@ -104,7 +104,22 @@ func WaitingMembers(m *qmgr.Manager) string {
 				"(qmgrd top there shows which)", n, member))
 		}
 	}
+	removed, leader := group.Removed()
+	for _, member := range removed {
+		if n := m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d wait for the removed member %s: %s", n, member, whyNotDeadLettered(m, leader)))
+		}
+	}
 	return strings.Join(parts, "; ")
+}
+
+// whyNotDeadLettered is for the messages of a removed member, which only the group's leader takes.
+func whyNotDeadLettered(m *qmgr.Manager, leader string) string {
+	if leader != m.Name() {
+		return fmt.Sprintf("%s must dead-letter them, and needs a usable DEADQ (qmgrd top there shows why it has not)",
+			cmp.Or(leader, "the longest active member"))
+	}
+	return cmp.Or(DeadLetterObstacle(m), "the dead-letter queue has not accepted them; check its MAXDEPTH and MAXMSGL")
 }
 
 func ofGroup(m *qmgr.Manager) []Finding {

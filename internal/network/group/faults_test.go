@@ -323,7 +323,9 @@ func TestQuorumFollowsTheMembership(t *testing.T) {
 	waitJoined(t, b, c)
 
 	// With two members left, the younger gives up its vote.
-	check(t, node.Evict(t.Context(), c.config, a.Name))
+	waiting, err := node.Evict(t.Context(), c.config, a.Name)
+	check(t, err)
+	equal(t, waiting, 1)
 	testnet.Eventually(t, "the evicted member's message", func() bool { return b.Depth("DLQ")+c.Depth("DLQ") == 1 })
 	testnet.Eventually(t, "one voter and a learner", func() bool {
 		list, err := b.faults.etcd(t).MemberList(t.Context())

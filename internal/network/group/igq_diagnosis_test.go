@@ -61,3 +61,25 @@ func TestToolsNameTheMemberThatMessagesWaitFor(t *testing.T) {
 	p.alterShared("MAXDEPTH(2)")
 	explains("queue=DLQ&qmgr=QMG3", "2 wait for member QMG2, which is not active")
 }
+
+func TestTopSaysWhyMessagesForARemovedMemberStay(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	members := startGroup(t, 3, node.Config{}, testnet.Options{})
+	a, b, c := members[0], members[1], members[2]
+	waitVoting(t, members...)
+	a.share(sharedXmitQ, "USAGE(XMITQ)")
+	a.MQSC("ALTER QMGR IGQ(ENABLED) DEADQ(' ')\nDEFINE QREMOTE(R) RNAME(ANY) RQMNAME(QMG3)")
+	c.Stop()
+	a.PutMessage("R", persistent("stranded"))
+	_, err := node.Evict(t.Context(), a.config, c.Name)
+	check(t, err)
+	a.WaitTop("1 wait for the removed member QMG3: no dead-letter queue is set")
+	b.WaitTop("1 wait for the removed member QMG3: QMG1 must dead-letter them")
+	a.WaitLog("AMQ8598E", "no dead-letter queue is set")
+	a.MQSC("ALTER QMGR DEADQ(MISSING)")
+	a.WaitTop("the dead-letter queue MISSING gives reason 2085")
+	a.WaitLog("MISSING gives reason 2085")
+	a.MQSC("ALTER QMGR DEADQ(DLQ)")
+	a.WaitDepth("DLQ", 1)
+}

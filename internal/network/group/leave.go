@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 const leaveLimit = 20 * time.Second
@@ -45,6 +46,9 @@ func (s *Service) Leave(ctx context.Context, force bool) error {
 	s.left.Store(err == nil)
 	return err
 }
+
+// Stranded returns how many intra-group messages were waiting for the member when it left. It must follow Leave.
+func (s *Service) Stranded() int { return s.stranded }
 
 // CheckDelete refuses the deletion of a stopped member whose etcd node other members may depend on.
 func CheckDelete(c node.Config) error {
@@ -82,6 +86,7 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 		if err != nil && !force {
 			return fmt.Errorf("%w; try again", err)
 		}
+		s.stranded = s.manager.Backlog(xmitq.IGQQueue, xmitq.AgentKey(s.config.Member)).Messages
 		s.disconnect()
 		if err := s.evictSelf(ctx); err != nil {
 			return err

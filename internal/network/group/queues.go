@@ -162,12 +162,16 @@ func (s *Service) Routing() xmitq.Group {
 	return g
 }
 
-// Departed implements igq.Group.
-func (s *Service) Departed() (names []string) {
+// Removed implements qmgr.Sharing and igq.Group.
+func (s *Service) Removed() (members []string, leader string) {
+	if !s.loaded.Load() {
+		return nil, ""
+	}
 	for _, e := range s.Entries(sharing.Evicted) {
-		if !s.has(sharing.Roster, e.Value) && s.Leads() {
-			names = append(names, e.Value)
+		if !s.has(sharing.Roster, e.Value) {
+			members = append(members, e.Value)
 		}
 	}
-	return names
+	slices.Sort(members)
+	return slices.Compact(members), s.Leader()
 }

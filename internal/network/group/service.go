@@ -65,6 +65,7 @@ type Service struct {
 	copiedUpTo         string              // see copiedKey; used only by follow
 	resolved           atomic.Bool         // the units that the last run left prepared are complete
 	loaded             atomic.Bool         // the local objects have followed the group's at least once
+	stranded           int                 // see Stranded
 	left               atomic.Bool
 }
 

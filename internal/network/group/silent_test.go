@@ -32,7 +32,9 @@ func TestGroupServesAfterEvictingASilentMember(t *testing.T) {
 	}
 	_, err := a.faults.etcd(t).Delete(t.Context(), "qsg/QSG1/v/active/"+silent.Name) // as when its lease ends
 	check(t, err)
-	check(t, node.Evict(t.Context(), a.config, silent.Name))
+	if _, err := node.Evict(t.Context(), a.config, silent.Name); err != nil {
+		t.Fatal(err)
+	}
 	testnet.Eventually(t, "one voter and a learner", func() bool {
 		roles := a.faults.Roles()
 		return len(roles) == 2 && roles[a.config.Instance].Votes && !roles[b.config.Instance].Votes

@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 const evictLimit = 20 * time.Second
@@ -63,6 +64,9 @@ func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
 		Ready: func() {
 			warnings = flows.LeaveWarnings(e.Ctx)
 			refused = service.Leave(changelog.WithActor(e.Ctx, e.Actor("qmgrd group leave")), force)
+			if waiting := service.Stranded(); waiting > 0 {
+				warnings = append(warnings, strandedWarning(qm, waiting))
+			}
 			stops <- daemon.StopRequest{Mode: store.Quiesce, Why: "a command"}
 		}})
 	if err = cmp.Or(err, cli.WithCode(cli.ExitRefused, refused)); err == nil {
@@ -88,9 +92,18 @@ func evictMember(e *cli.Env, dataDir, qm, via string) error {
 	}
 	ctx, cancel := context.WithTimeout(e.Ctx, evictLimit)
 	defer cancel()
-	if err := node.Evict(ctx, c, qm); err != nil {
+	waiting, err := node.Evict(ctx, c, qm)
+	if err != nil {
 		return cli.WithCode(cli.ExitRefused, err)
 	}
 	fmt.Fprintf(e.Stdout, "%s was evicted from queue-sharing group %s\n", qm, c.Group)
+	if waiting > 0 {
+		fmt.Fprintln(e.Stderr, "warning:", strandedWarning(qm, waiting))
+	}
 	return nil
+}
+
+func strandedWarning(member string, waiting int) string {
+	return fmt.Sprintf("intra-group messages waiting for %s: %d. The longest active member dead-letters them. If it has no DEADQ, they stay "+
+		"on %s, and qmgrd top says so", member, waiting, xmitq.IGQQueue)
 }

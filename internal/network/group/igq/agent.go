@@ -1,6 +1,7 @@
 package igq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -40,11 +42,12 @@ type Agent struct {
 	user           string
 	configured     func() bool
 	manager        *qmgr.Manager
-	turn           chan struct{} // full while conn, batchLimit, undecided and full are in use
+	turn           chan struct{} // full while conn, batchLimit, undecided, full and stranded are in use
 	conn           *qmgr.Conn
 	batchLimit     uint64
 	undecided      *backend.Pending // the last commit, if it gave 2549
 	full           mover.Blockages
+	stranded       map[string]string // by removed member, the cause that was last logged
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
@@ -53,7 +56,7 @@ type Agent struct {
 // NewAgent returns an agent that runs as the queue manager's user.
 func NewAgent(g Group, m *sharing.Member, o *qmgr.Options) *Agent {
 	return &Agent{group: g, sharing: m, turn: make(chan struct{}, 1), user: o.User, configured: o.Configured, batchLimit: batchMessages,
-		arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
+		stranded: map[string]string{}, arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
 }
 
 // Wake tells the agent that a message may have arrived.
@@ -165,13 +168,31 @@ func (a *Agent) drain(ctx context.Context, until time.Time) (err error) {
 	if forFrame {
 		return a.catchUp(ctx, source, until)
 	}
-	for _, member := range a.group.Departed() {
-		_ = a.moveAll(ctx, source, member) // without a dead-letter queue they stay, and must not hold up this member's own
+	removed, _ := a.group.Removed()
+	for i := 0; i < len(removed) && a.sharing.Leads(); i++ {
+		a.deadLetterAll(ctx, source, removed[i])
 		if a.awaitsOutcome() {
 			return mqi.E("MQCMIT", xmitq.IGQQueue, mqi.MQRC_CF_NOT_AVAILABLE)
 		}
 	}
 	return a.moveAll(ctx, source, a.manager.Name())
+}
+
+// deadLetterAll takes the messages for a removed member. If they must stay, it logs why once, because they must not hold up
+// this member's own.
+func (a *Agent) deadLetterAll(ctx context.Context, source qmgr.Handle, member string) {
+	err := a.moveAll(ctx, source, member)
+	if err == nil {
+		delete(a.stranded, member)
+		return
+	}
+	obstacle := cmp.Or(diagnosis.DeadLetterObstacle(a.manager), "the dead-letter queue does not accept them")
+	if mover.ClassOf(err).MustWait() || a.stranded[member] == obstacle {
+		return
+	}
+	a.stranded[member] = obstacle
+	a.manager.Log().Error().Str(obs.FieldAMQ, "AMQ8598E").Err(err).Str("member", member).
+		Msgf("the messages for the removed member %s stay on %s: %s", member, xmitq.IGQQueue, obstacle)
 }
 
 // awaitsOutcome reports whether an earlier batch is incomplete, so that later messages could overtake it.

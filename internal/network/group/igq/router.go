@@ -25,8 +25,8 @@ type Group interface {
 	Routing() xmitq.Group
 	// Damaged reports whether a local queue cannot be opened because it is damaged.
 	Damaged(queue string) bool
-	// Departed lists former members whose messages this member is to dead-letter.
-	Departed() []string
+	// Removed lists the former members, and names the member that dead-letters their messages.
+	Removed() (members []string, leader string)
 }
 
 // Router adds the shared transmission queue as a second path to other members. It must be the last router.

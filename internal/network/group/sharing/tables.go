@@ -117,6 +117,18 @@ func (m *Member) DeleteQueue(name string, revision int64, purge bool) error {
 	return m.decide(r)
 }
 
+// Leader names the member for which Leads is true, as last seen. It returns "" if none is active.
+func (m *Member) Leader() (name string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for member, e := range m.tables[Active] {
+		if name == "" || e.Revision < m.tables[Active][name].Revision {
+			name = member
+		}
+	}
+	return name
+}
+
 // Leads reports whether this is the active member with the oldest session, which does the group's housekeeping.
 func (m *Member) Leads() bool {
 	m.mu.Lock()

@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // The files of a group directory.
@@ -95,17 +96,25 @@ func Open(c Config, log *zerolog.Logger) Store {
 	return openEmbedded(c, log)
 }
 
-// Evict removes an inactive member from the group, using the credentials of c.
-func Evict(ctx context.Context, c Config, member string) error {
+// countLimit is how long Evict may spend on counting messages.
+const countLimit = 5 * time.Second
+
+// Evict removes an inactive member from the group, using the credentials of c. It returns how many intra-group messages were
+// waiting for that member.
+func Evict(ctx context.Context, c Config, member string) (waiting int, err error) {
 	client, err := c.Connect(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer client.Close()
-	if err = sharing.Evict(ctx, client, c.Group, member); ctx.Err() != nil && err != nil {
-		return fmt.Errorf("group %s has no quorum: %w", c.Group, err)
+	counting, cancel := context.WithTimeout(ctx, countLimit)
+	defer cancel()
+	waiting, _ = sharing.CountMessages(counting, client, c.Group, xmitq.IGQQueue, xmitq.AgentKey(member)) // the eviction matters more
+	err = sharing.Evict(ctx, client, c.Group, member)
+	if err != nil && ctx.Err() != nil {
+		return 0, fmt.Errorf("group %s has no quorum: %w", c.Group, err)
 	}
-	return err
+	return waiting, err
 }
 
 // Direct returns the group's mode of direct delivery, after it has changed it to next unless that is empty.
