@@ -21,6 +21,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	executor.In(&f.options).Inserts = d.cfg.Inserts
 	for _, add := range []func(*features) error{
 		d.security.addSecurity,
+		d.addRestoredSessions,
 		d.addChannels,
 		d.addAMQP,
 		d.addClusters,

@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/mqtt"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -67,28 +68,33 @@ func (r *replication) leadsWithoutServing() { r.life.Send(lifecycle.Wait{As: lif
 // HeldPublications is the queue whose gets a forced switch disables.
 const HeldPublications = "SYSTEM.INTER.QMGR.PUBS"
 
-// publicationHold keeps a queue manager that may have lost subscriptions in a forced switch from discarding their publications.
+// publicationHold keeps a queue manager that may have lost subscriptions in a forced switch from discarding their publications,
+// and its MQTT sessions from dropping new messages.
 // It must be the first component.
 type publicationHold struct{ link *recovery.Link }
 
 func (h publicationHold) Start(ctx context.Context, m *qmgr.Manager) error {
 	err := h.link.AfterForcedSwitch(ctx, func() error {
-		if !slices.ContainsFunc(m.Definitions("*", qmgr.ClassChannel), receivesFromPartner) {
-			return nil
-		}
-		cmd, err := mqsc.ParseCommand("ALTER QLOCAL(" + HeldPublications + ") GET(DISABLED)")
-		if err != nil {
-			return err
-		}
-		if reply := executor.For(m).Execute(ctx, cmd, auth.System(m.Name())); reply.Failed() {
-			return fmt.Errorf("reason %d", reply.RC)
-		}
-		m.Log().Warn().Str(obs.FieldAMQ, "AMQ3213W").Msgf("after the forced switch, publications wait on %s until it has GET(ENABLED)", HeldPublications)
-		return nil
+		return errors.Join(holdPublications(ctx, m), mqtt.AfterRestore(ctx, m))
 	})
 	if err != nil { // applications matter more, and the next start tries again
-		m.Log().Error().Err(err).Msg("publications from other queue managers cannot be held after the forced switch")
+		m.Log().Error().Err(err).Msg("publications from other queue managers or MQTT clients may be lost after the forced switch")
 	}
+	return nil
+}
+
+func holdPublications(ctx context.Context, m *qmgr.Manager) error {
+	if !slices.ContainsFunc(m.Definitions("*", qmgr.ClassChannel), receivesFromPartner) {
+		return nil
+	}
+	cmd, err := mqsc.ParseCommand("ALTER QLOCAL(" + HeldPublications + ") GET(DISABLED)")
+	if err != nil {
+		return err
+	}
+	if reply := executor.For(m).Execute(ctx, cmd, auth.System(m.Name())); reply.Failed() {
+		return fmt.Errorf("reason %d", reply.RC)
+	}
+	m.Log().Warn().Str(obs.FieldAMQ, "AMQ3213W").Msgf("after the forced switch, publications wait on %s until it has GET(ENABLED)", HeldPublications)
 	return nil
 }
 

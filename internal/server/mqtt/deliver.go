@@ -39,11 +39,12 @@ func (d *deliverer) fetch() (more bool, err error) {
 		return false, nil
 	}
 	d.resendReleases()
+	d.finishRelease()
 	for n, empty := 0, 0; empty < len(d.sources); n++ {
 		switch {
 		case n >= maxRound+len(d.sources) || r.payload != nil:
 			return true, nil
-		case d.inFlight() >= c.window || !c.hasSpace(len(r.packets), d):
+		case d.release != nil || d.inFlight() >= c.window || !c.hasSpace(len(r.packets), d):
 			for _, src := range d.sources {
 				src.cancel()
 			}
@@ -87,6 +88,9 @@ func (d *deliverer) deliver(src *source, body []byte) (err error) {
 	p, wanted := d.packetOf(src, stored, body)
 	switch {
 	case unit == nil:
+	case wanted && p.QoS == 2 && d.s.lacksReleasedID():
+		d.releaseIDs()
+		return d.mq.WithdrawDetached(unit)
 	case wanted && p.QoS > 0:
 		d.launch(src, &p, messageKey{number, src.md.MsgID}, unit)
 	default:

@@ -42,7 +42,8 @@ type deliverer struct {
 	memory  membudget.Reservation
 	loading int64 // of memory.loading
 	round   round
-	resumed bool // the PUBRELs of an earlier connection have been sent again
+	release *idRelease // while no message is sent; see restore.go
+	resumed bool       // the PUBRELs of an earlier connection have been sent again
 	stopped bool
 }
 
@@ -160,6 +161,7 @@ func (d *deliverer) close() {
 		src.cancel()
 	}
 	d.releasePayload()
+	d.cancelRelease()
 	d.returnFlights()
 	for filter, h := range d.s.filters {
 		if d.s.filters[filter] = 0; h != 0 { // before the queue, or copies would find that deleted

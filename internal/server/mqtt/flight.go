@@ -46,7 +46,7 @@ func (d *deliverer) launch(src *source, p *packet.Publish, key messageKey, unit 
 	s := d.s
 	f := d.dropStale(src, &key)
 	if p.Dup = f != nil; f == nil {
-		f = &flight{id: s.newPacketID(), qos: p.QoS, group: src.group, key: key}
+		f = &flight{id: s.newPacketID(p.QoS), qos: p.QoS, group: src.group, key: key}
 		if len(s.flights) > 0 {
 			f.order = s.flights[len(s.flights)-1].order + 1
 		}
@@ -58,7 +58,13 @@ func (d *deliverer) launch(src *source, p *packet.Publish, key messageKey, unit 
 	p.ID, p.QoS, f.unit, f.stage = f.id, f.qos, unit, replyType(f.qos)
 }
 
-func (s *session) newPacketID() uint16 {
+func (s *session) newPacketID(qos byte) uint16 {
+	if qos == 2 && s.Restored {
+		s.lastReleased = s.freeReleasedID()
+		if s.lastReleased != 0 {
+			return s.lastReleased
+		}
+	}
 	for {
 		if s.lastID++; s.lastID != 0 && s.flightOf(s.lastID) == nil {
 			return s.lastID
@@ -95,6 +101,7 @@ func (d *deliverer) dropStale(src *source, next *messageKey) (same *flight) {
 
 // acknowledged applies a client's reply. One that matches no flight is ignored, because it may be meant for an earlier connection.
 func (d *deliverer) acknowledged(ack packet.Ack) {
+	d.release.answer(ack)
 	f := d.s.flightOf(ack.ID)
 	if f == nil || f.stage != ack.Type {
 		return

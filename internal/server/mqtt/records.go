@@ -34,6 +34,8 @@ type record struct {
 	Inbox   string                  `json:"queue,omitempty"`
 	Will    *will                   `json:"will,omitempty"`
 	Shares  map[string]subscription `json:"shares,omitempty"`
+
+	Restored bool `json:"restored,omitempty"` // its client may hold packet ids that it does not know; see restore.go
 }
 
 func (s *session) key() []byte { return []byte(keyPrefix + s.id + "\x00") }

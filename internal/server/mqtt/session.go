@@ -41,6 +41,8 @@ type session struct {
 	received map[uint16]bool        // the ids of its QoS 2 messages that await PUBREL
 	flights  []*flight              // the messages to the client that await a reply, oldest first
 	lastID   uint16
+
+	released, lastReleased uint16 // if it is Restored, QoS 2 uses only the ids from 1 to released
 }
 
 // lockSession returns the session of a client id, with its turn held. The session may not exist yet.

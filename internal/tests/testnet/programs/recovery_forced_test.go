@@ -5,7 +5,9 @@ package programs
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -518,4 +520,42 @@ func (d *disaster) overtakeBatchInDoubt() {
 	d.awaitStatus(d.out, `LSTSEQNO\(3\)`)
 	d.out.link.Cut()
 	d.mqsc(d.partner, "STOP CHANNEL(QM1.P) MODE(FORCE) STATUS(INACTIVE) IGNSTATE(YES)\nALTER QLOCAL(Q) MAXDEPTH(100)")
+}
+
+// publishQoS2 resumes an MQTT session, publishes one byte on the topic t with packet id 3, and leaves after the PUBREC.
+func (d *disaster) publishQoS2(addr string, payload byte) {
+	d.t.Helper()
+	var conn net.Conn
+	testnet.Eventually(d.t, "the MQTT channel", func() bool {
+		conn, _ = net.Dial("tcp", addr)
+		return conn != nil
+	})
+	defer conn.Close()
+	d.east.ok(conn.SetDeadline(time.Now().Add(testnet.Timeout)))
+	_, err := conn.Write(append([]byte("\x10\x0d\x00\x04MQTT\x04\x00\x00\x00\x00\x01p"+"\x34\x06\x00\x01t\x00\x03"), payload))
+	d.east.ok(err)
+	replies := make([]byte, 8)
+	_, err = io.ReadFull(conn, replies)
+	if err != nil || string(replies[3:]) != "\x00\x50\x02\x00\x03" {
+		d.t.Fatalf("got %q and %v, want CONNACK and PUBREC", replies, err)
+	}
+}
+
+func TestRecoveryForcedSwitchForgetsMQTTPacketIDs(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	d, addr := newDisaster(t, ""), testnet.FreeAddr(t)
+	_, port, _ := net.SplitHostPort(addr)
+	d.mqsc(d.qm, fmt.Sprintf(`DEFINE CHANNEL(DEVICES) CHLTYPE(MQTT) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('nobody')
+SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('nobody') AUTHADD(PUB)
+START CHANNEL(DEVICES) CHLTYPE(MQTT)
+DEFINE QLOCAL(OUT)
+DEFINE SUB(S) TOPICSTR('t') DEST(OUT) PSPROP(NONE)`, port))
+	d.publishQoS2(addr, '1')
+	d.east.awaitCopy()
+	d.east.kill() // the client may have released the id since
+	d.west.recover("failover", "--accept-loss")
+	host := d.west.serving()
+	d.publishQoS2(addr, '2')
+	host.want(0, "1\n2\n", "qmgrd", "get", "QM1", "OUT")
 }
