@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -99,7 +100,7 @@ func (c *Conn) Subscribe(ctx context.Context, o SubOptions) (*Subscription, erro
 	if isFailed(err) {
 		return nil, publicError(err)
 	}
-	if o.TopicObject == "" && s.topic != "" && s.topic != o.Topic {
+	if o.TopicObject == "" && s.topic != "" && s.topic != surrogates.Join(o.Topic) {
 		// MQSO_RESUME does not compare them, and the caller would wait for something else.
 		return nil, publicError(fail("MQSUB", o.Name, mqi.MQRC_TOPIC_NOT_ALTERABLE, s.Close(ctx)))
 	}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // The text of MQRFH2 folders: the part of XML that they use. encoding/xml takes more than a folder may hold, and a
@@ -53,7 +55,7 @@ type folderParser struct {
 
 // parseFolder reads the text of one folder.
 func parseFolder(text string) (*element, error) {
-	p := &folderParser{s: text}
+	p := &folderParser{s: surrogates.Join(text)}
 	p.blanks()
 	e, err := p.element(0)
 	if err != nil {
@@ -233,10 +235,10 @@ var attrEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", "'", "&apos;")
 func (e *element) write(b *strings.Builder) {
 	b.WriteString("<" + e.name)
 	for _, a := range e.attrs {
-		b.WriteString(" " + a.name + "='" + attrEscaper.Replace(a.value) + "'")
+		b.WriteString(" " + a.name + "='" + EscapeSupplementary(attrEscaper.Replace(a.value)) + "'")
 	}
 	b.WriteString(">")
-	b.WriteString(textEscaper.Replace(e.text))
+	b.WriteString(EscapeSupplementary(textEscaper.Replace(e.text)))
 	for _, k := range e.kids {
 		k.write(b)
 	}

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // RFH is the rules and formatting header, version 1: a string of names and values in the header's own CCSID.
@@ -91,6 +94,7 @@ func ParseRFH2(b []byte, c Coding) (RFH2, []byte, error) {
 			r.fail(fmt.Errorf("%w: NameValueLength %d", errLength, n))
 		}
 		text, ok := cs.Decode(r.take(n))
+		ok = ok || cs.utf8 && utf8.ValidString(surrogates.Join(text)) // see FoldersForJMS
 		switch {
 		case r.err != nil:
 		case !ok:

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // Filters: topic strings with wildcards, in the two schemes.
@@ -120,6 +122,7 @@ func AboveWildcard(filter string, scheme Scheme) string {
 
 // ParseFilter reads a filter.
 func ParseFilter(text string, s Scheme) (*Filter, error) {
+	text = surrogates.Join(text)
 	if err := CheckLen(text); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // Peer is another queue manager: a member of Cluster, or a parent or child if Cluster is empty.
@@ -14,6 +16,10 @@ type Pattern struct {
 	Topic  string
 	Scheme Scheme
 }
+
+// UTF8 returns the topic string as the tree has it. Topic itself keeps the surrogates of a Java client, because both queue managers
+// identify a proxy subscription by it.
+func (p Pattern) UTF8() string { return surrogates.Join(p.Topic) }
 
 // Branch is the pattern that matches a topic and everything below it.
 func Branch(topic string) Pattern {
@@ -52,7 +58,7 @@ func (p Pattern) Overlaps(branch string) bool {
 	if i := strings.IndexAny(p.Topic, "*?%"); p.Scheme == SchemeChar && i >= 0 {
 		return strings.HasPrefix(branch, p.Topic[:i]) || strings.HasPrefix(p.Topic[:i], branch+"/")
 	}
-	rest, more := p.Topic, true
+	rest, more := p.UTF8(), true
 	for want := range strings.SplitSeq(branch, "/") {
 		if !more {
 			return false

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // Topic strings: their levels, their limits, and how an object's string and an application's become one.
@@ -75,6 +77,7 @@ func Combine(objectTopic string, hasObject bool, objectString string) (string, e
 	default:
 		return "", refuse(RCUnknownObjectName, "", "neither a topic object nor a topic string was given")
 	}
+	full = surrogates.Join(full)
 	return full, CheckLen(full)
 }
 

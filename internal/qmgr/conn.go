@@ -31,6 +31,8 @@ type ConnectOptions struct {
 	Options  int32  // MQCNO_*
 	// JMS says that the client is a JMS provider, which has no local units of work after xa_open.
 	JMS bool
+	// Java says that the client is one of IBM's Java clients, with JMS or without. See package surrogates.
+	Java bool
 	// Internal marks the queue manager's own connections: accepted while quiescing, and not waited for.
 	Internal bool
 	// WaitsForGroup says that the caller repeats a put that fails because the queue-sharing group is not available. A

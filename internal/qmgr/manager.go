@@ -183,6 +183,7 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("loading retained publications of %s: %w", m.opt.Name, err)
 	}
+	m.subs.convertRetainedTopics()
 	if err := m.subs.dropManagedOrphans(); err != nil {
 		m.cancel()
 		return fmt.Errorf("removing managed queues of %s without subscription: %w", m.opt.Name, err)

@@ -43,6 +43,9 @@ func (g *getting) shape(head *msghead.Head, body []byte) *shaped {
 			return out.inVersion(g.md.Version) // the usual publication, without reading its properties
 		}
 		g.deliverProps(out, head, body, c)
+		if g.c.opt.JMS { // other programs and earlier releases write headers that JMS cannot read
+			out.data = mqi.FoldersForJMS(md, out.data)
+		}
 	}
 	return out.inVersion(g.md.Version)
 }

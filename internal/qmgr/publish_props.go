@@ -158,7 +158,7 @@ func (p *publication) psc(cfg *subCfg) string {
 		b = appendXML(b, cfg.userData)
 		b = append(b, "</SubUserData>"...)
 	}
-	return string(append(b, "</psc>"...))
+	return mqi.EscapeSupplementary(string(append(b, "</psc>"...)))
 }
 
 // onlyPubsub reports whether what stands beside a message is one mqps folder: getters of the old kind do not see it.

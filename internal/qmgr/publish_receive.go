@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
@@ -102,6 +103,7 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 		return nil, errors.New("invalid publication options")
 	}
 	topic, rest, ok := objdef.TakeText(data[2:])
+	topic = surrogates.Join(topic)
 	if !ok || topic == "" || pubsub.CheckLen(topic) != nil || pubsub.IsAdminTopic(topic) {
 		return nil, errors.New("invalid topic string")
 	}

@@ -102,6 +102,18 @@ func (st *subState) createdAfter(c *retain.Change) bool {
 	return ok && n > c.Serial
 }
 
+// convertRetainedTopics must not prevent a start, because it needs free space.
+func (subs *Subscriptions) convertRetainedTopics() {
+	log := subs.m.opt.Log
+	err := subs.retain.ConvertTopics(func(topic string) {
+		log.Warn().Str("topic", topic).
+			Msg("an earlier release kept a second retained publication on this topic for Java clients; the later one replaces the other")
+	})
+	if err != nil {
+		log.Warn().Err(err).Msg("topic strings that Java clients have retained on cannot be converted to UTF-8; the next start tries again")
+	}
+}
+
 // runTopics removes unused topics and expired retained publications, until the manager ends.
 func (subs *Subscriptions) runTopics() {
 	subs.tree.Run(subs.m.ctx, func(gone []pubsub.RetainedAt) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
@@ -63,7 +64,11 @@ func (subs *Subscriptions) begin(change *Change) *creation {
 // add returns the managed queue, or nil if the subscription has none.
 func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (queue *Object, err error) {
 	subs, work := n.subs, &n.work
-	d.SetSubExtra(objdef.SubExtra{Topic: opt.topic, Group: opt.group, Shared: opt.shared, Inbox: opt.inbox, Expires: subs.expiryOf(d)})
+	announced := opt.topic
+	if opt.by != nil && opt.by.opt.Java && SubScheme(d) == pubsub.SchemeTopic { // the form in which up to 0.8.0 Java clients publish
+		announced = surrogates.Split(announced)
+	}
+	d.SetSubExtra(objdef.SubExtra{Announced: announced, Group: opt.group, Shared: opt.shared, Inbox: opt.inbox, Expires: subs.expiryOf(d)})
 	if d.Get("DESTCLAS") == "MANAGED" {
 		if queue, err = n.addManagedQueue(ctx, d, opt.topic); err != nil {
 			return nil, err

@@ -27,6 +27,8 @@ type subState struct {
 
 	held subHolders // handles
 
+	announced string // see objdef.SubExtra
+
 	newOnly bool // made with MQSO_NEW_PUBLICATIONS_ONLY: what was put before does not come, even if it is committed after
 }
 
@@ -104,7 +106,7 @@ func (subs *Subscriptions) treeEntry(o *Object, d *Def) (*pubsub.Sub, error) {
 	if err != nil {
 		return nil, err
 	}
-	st := &subState{obj: o}
+	st := &subState{obj: o, announced: d.SubExtra().Announced}
 	st.cfg.Store(subs.parseConfig(d))
 	s := &pubsub.Sub{Name: d.Name, Topic: full, Scheme: SubScheme(d), Level: uint8(max(0, d.Int("SUBLEVEL"))), Scope: d.Get("SUBSCOPE"),
 		Durable: d.Get("DURABLE") != "NO", Type: pubsub.SubAdmin, User: d.Get("SUBUSER"), Owner: st}

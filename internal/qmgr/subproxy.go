@@ -70,7 +70,7 @@ func (subs *Subscriptions) AddProxies(ctx context.Context, peer pubsub.Peer, pat
 		}
 		d := template.Clone()
 		d.Set("WSCHEMA", patterns[i].Scheme.String())
-		d.Set("TOPICSTR", patterns[i].Topic)
+		d.Set("TOPICSTR", patterns[i].UTF8())
 		d.Set("SUBID", subs.NewID())
 		d.Name = o.Name
 		d.Fix()

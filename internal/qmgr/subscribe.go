@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
@@ -78,6 +79,9 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 	id, name := c.m.subs.NewID(), strings.TrimRight(sd.SubName, " \x00")
 	if name == "" {
 		name = unnamed + id // nobody can name it: it is known by its SUBID
+	}
+	if stored := surrogates.Split(name); c.opt.Java && stored != name && c.m.Lookup(ClassSub, stored) != nil {
+		name = stored // a release up to 0.8.0 created it
 	}
 	objs, err := s.change.Latch(ctx, Key{Class: ClassSub, Name: name})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -153,7 +154,7 @@ func (r *xaReader) retained() (out []retain.Change) {
 		if k := r.take(1); len(k) == 1 {
 			kind = k[0]
 		}
-		op := retain.Change{Persistent: kind&2 != 0, Topic: r.text()}
+		op := retain.Change{Persistent: kind&2 != 0, Topic: surrogates.Join(r.text())}
 		if kind&4 != 0 {
 			p := &publication{topic: op.Topic, useDLQ: kind&8 != 0}
 			op.Serial, op.Recovered, op.Publication = r.uvarint(), true, p

@@ -1,6 +1,9 @@
 package wire
 
-import "github.com/qmgrd/qmgrd/internal/mqi"
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
+)
 
 // Strings of variable length (MQCHARV) stand behind their structure; the structure holds offset, length and CCSID.
 
@@ -52,7 +55,7 @@ func (a *stringArea) read(v charv) string {
 	for t.wide == nil && len(p) > 0 && p[len(p)-1] == 0 { // a C string's end
 		p = p[:len(p)-1]
 	}
-	return t.Decode(p)
+	return surrogates.Join(t.Decode(p))
 }
 
 // close moves the decoder behind the strings.
@@ -72,6 +75,9 @@ type charvs struct {
 
 // add writes one MQCHARV, and keeps the string for the area behind the structure.
 func (c *charvs) add(s string, room int32) {
+	if c.e.tx.Java {
+		s = surrogates.Split(s)
+	}
 	off := c.size + len(c.area)
 	c.area = append(c.area, s...)
 	for len(c.area)%4 != 0 {

@@ -10,7 +10,9 @@ import (
 
 // Text converts the character fields of a segment. Names and identifiers are UTF-8 inside the queue manager.
 type Text struct {
-	CCSID  uint16
+	CCSID uint16
+	Java  bool // the reader is one of IBM's Java clients, which needs surrogates in an MQCHARV, but UTF-8 in fixed fields
+
 	ebcdic bool
 	cm     *mqi.Charset     // nil: bytes are UTF-8
 	wide   binary.ByteOrder // not nil: UTF-16

@@ -25,7 +25,7 @@ func runEach(t *testing.T, scenarios string, prepare func(*rig)) {
 }
 
 const eitherBinding = `units_of_work reused_descriptor conversion_and_truncation attributes passed_context asynchronous_puts
-	distribution_list subscriptions properties_travel consumers start_and_wait competing_consumers reconnection
+	distribution_list subscriptions properties_travel emoji consumers start_and_wait competing_consumers reconnection
 	clean_restart waiting_get_reconnects broken_connection suspended_wait puts_before_exit ended_threads
 	idle_reconnection handler_ends_reconnection`
 

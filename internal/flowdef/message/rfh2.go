@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 func newRFH2() header {
@@ -113,5 +114,21 @@ func (folderParser) Serialize(n *esql.Node, o esql.ParseOptions) ([]byte, error)
 	}
 	xml, _ := bodies.Domain("XMLNSC")
 	data, err := xml.Serialize(n, o)
-	return declaredNil.ReplaceAll(data, []byte("$1$2 xsi:nil=")), err
+	return escapeValues(declaredNil.ReplaceAll(data, []byte("$1$2 xsi:nil="))), err
+}
+
+// markupOrText matches a CDATA section, a tag, or the text up to the next of them.
+var markupOrText = regexp.MustCompile(`(?s)<!\[CDATA\[.*?]]>|<[^>]*>|[^<]+`)
+
+// escapeValues applies mqi.EscapeSupplementary to the text of a folder's elements.
+func escapeValues(folder []byte) []byte {
+	if surrogates.Index(folder) < 0 {
+		return folder
+	}
+	return markupOrText.ReplaceAllFunc(folder, func(part []byte) []byte {
+		if part[0] == '<' {
+			return part
+		}
+		return []byte(mqi.EscapeSupplementary(string(part)))
+	})
 }

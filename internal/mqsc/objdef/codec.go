@@ -123,5 +123,8 @@ func (c *Decoder) Def(b []byte) (*Def, uint32, error) {
 	}
 	d.own = c.own()
 	d.Fix()
+	if d.Kind == "SUB" {
+		d.joinSurrogates()
+	}
 	return d, uint32(id), nil
 }

@@ -1,18 +1,23 @@
 package objdef
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
 // SubExtra is what is kept of a subscription beside its attributes.
 type SubExtra struct {
-	Topic   string // full topic string, as it was when the subscription was made
-	Group   bool   // MQSO_GROUP_SUB
-	Shared  bool   // several may have it open
-	Inbox   bool   // it belongs to an MQTT session
-	Expires int64  // Unix milliseconds, 0 never
+	Topic  string // full topic string, as it was when the subscription was made
+	Group  bool   // MQSO_GROUP_SUB
+	Shared bool   // several may have it open
+	Inbox  bool   // it belongs to an MQTT session
+	// Announced is Topic as other queue managers know it, which can have surrogates. SetSubExtra stores it if it is set.
+	Announced string
+	Expires   int64 // Unix milliseconds, 0 never
 }
 
 func (d *Def) SubExtra() (e SubExtra) {
@@ -22,7 +27,7 @@ func (d *Def) SubExtra() (e SubExtra) {
 	}
 	e.Group, e.Shared, e.Inbox = p[1] == "g", p[1] == "s", p[1] == "m"
 	e.Expires, _ = strconv.ParseInt(p[2], 10, 64) // written by us
-	e.Topic = p[3]
+	e.Topic, e.Announced = surrogates.Join(p[3]), p[3]
 	return e
 }
 
@@ -37,7 +42,14 @@ func (d *Def) SetSubExtra(e SubExtra) {
 	case e.Inbox:
 		g = "m"
 	}
-	d.Extra = fmt.Sprintf("1 %s %d %s", g, e.Expires, e.Topic)
+	d.Extra = fmt.Sprintf("1 %s %d %s", g, e.Expires, cmp.Or(e.Announced, e.Topic))
+}
+
+// joinSurrogates converts the strings of a subscription that a release up to 0.8.0 has stored for a Java client.
+func (d *Def) joinSurrogates() {
+	for _, keyword := range [...]string{"TOPICSTR", "SELECTOR", "USERDATA"} {
+		d.Set(keyword, surrogates.Join(d.Get(keyword)))
+	}
 }
 
 // ManagedQueue is the name of the queue that goes with a subscription, "" for none.

@@ -72,7 +72,7 @@ func (e *Engine) inScope(v *view, to pubsub.Peer, p pubsub.Pattern) bool {
 	if hierarchy.IsProbe(p.Topic) {
 		return v.passesProbe(to, p.Topic)
 	}
-	return (to.Cluster == "" || v.Topics.Concerns(to, p)) && e.m.Topics().Resolve(p.Topic, pubsub.SUBSCOPE) != "QMGR"
+	return (to.Cluster == "" || v.Topics.Concerns(to, p)) && e.m.Topics().Resolve(p.UTF8(), pubsub.SUBSCOPE) != "QMGR"
 }
 
 // needed returns those candidates for which a peer should hold a proxy subscription. nil stands for all patterns.

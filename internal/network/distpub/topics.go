@@ -41,7 +41,7 @@ type branches struct {
 
 // forcedAbove returns the pattern of the nearest forced branch that matches all that p does, other than p itself.
 func (b *branches) forcedAbove(p pubsub.Pattern) (pubsub.Pattern, bool) {
-	for topic := p.Topic; len(b.forced) > 0; topic = topic[:max(0, strings.LastIndexByte(topic, '/'))] {
+	for topic := p.UTF8(); len(b.forced) > 0; topic = topic[:max(0, strings.LastIndexByte(topic, '/'))] {
 		_, forced := slices.BinarySearch(b.forced, topic)
 		_, blocked := slices.BinarySearch(b.blocked, topic)
 		if forced && pubsub.Branch(topic) != p {

@@ -110,6 +110,7 @@ func (s *Store) Load(now time.Time) error {
 			return fmt.Errorf("%q: %w", k, err)
 		}
 		s.loadVersion(&c)
+		s.noteSurrogates(c.Topic)
 		switch s.last = max(s.last, Number(c.ref)); {
 		case c.clearedBy(s.cleared):
 		case c.Expires != 0 && c.Expires <= now.UnixMilli():

@@ -74,6 +74,7 @@ func (s *Store) loadRecords() error {
 		r := s.withoutBody(k.Record)
 		r.Doubtful = r.Doubtful || s.savedState != stateComplete && r.Origin == s.name
 		s.records.set(k.topic, k.ref, r)
+		s.noteSurrogates(k.topic)
 		s.last, s.records.unsaved[k.topic] = Number(k.ref), true
 		if r.Body == k.Body && r.Doubtful == k.Doubtful {
 			delete(s.records.unsaved, k.topic)

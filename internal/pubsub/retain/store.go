@@ -60,7 +60,8 @@ type Store struct {
 	name   string        // of the queue manager
 	serial func() uint64 // of the newest subscription
 
-	firstLost    uint64 // set by Load
+	firstLost    uint64   // set by Load
+	unconverted  []string // set by Load, for ConvertTopics
 	keepsRecords atomic.Bool
 	saving       invariants.Turn // orders the saves of records, and guards the next two fields
 	recordsOpen  bool

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -35,6 +36,9 @@ type Peer struct {
 	FAP byte
 	TLS *tls.ConnectionState // nil without
 }
+
+// IsJava reports whether the peer is one of IBM's Java clients: the base classes, JMS or the resource adapter.
+func (p *Peer) IsJava() bool { return strings.HasPrefix(p.Product, "MQJ") }
 
 // Instance is a running channel instance. Close is called once, when its socket has ended; it may be nil.
 type Instance struct {

@@ -550,6 +550,7 @@ func (k *socket) addFor(c *conv, h wire.Header, a wire.API, b wire.Body) error {
 	if !ok {
 		return ccsidError(h.CCSID)
 	}
+	codec.Text.Java = k.peer.IsJava()
 	l := k.link.Load()
 	data, _ := wire.MessageData(b)
 	if len(data) > membudget.Large {

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
@@ -143,7 +144,7 @@ func (r *copyReader) read(md *mqi.MD, stored, body []byte) (copyInfo, []byte) {
 			info = r.readPublishers(publishers)
 		}
 		if r.topic != string(topic) {
-			r.topic = string(topic)
+			r.topic = surrogates.Join(string(topic)) // a release up to 0.8.0 may have queued the copy
 		}
 		info.topic, info.retained = r.topic, retained
 	}

@@ -164,6 +164,36 @@ SCENARIO(descriptor_in_handle) {
     CHECK(STARTS(body, "third"));
 }
 
+#define TRUCK "\xf0\x9f\x9a\x9a"
+
+SCENARIO(emoji) {
+    MQHCONN c = connect_with(0);
+    MQHOBJ managed = MQHO_NONE, hsub;
+    MQSD sd = {MQSD_DEFAULT};
+    char text[200] = "";
+    sd.Options = MQSO_CREATE | MQSO_MANAGED;
+    sd.ObjectString = STRING("fleet/" TRUCK);
+    sd.ResObjectString = ROOM(text);
+    OK(MQSUB, c, &sd, &managed, &hsub);
+    CHECK(sd.ResObjectString.VSLength == 10 && STARTS(text, "fleet/" TRUCK));
+    publish(c, "fleet/" TRUCK, 0, "UTF-8");
+    publish(c, "fleet/\xed\xa0\xbd\xed\xba\x9a", 0, "as Java writes it");
+
+    MQGMO gmo = {MQGMO_DEFAULT};
+    MQLONG length, type = MQTYPE_STRING;
+    gmo.Version = MQGMO_VERSION_4;
+    gmo.Options = MQGMO_PROPERTIES_IN_HANDLE;
+    gmo.MsgHandle = create(c);
+    OK(MQGET, c, managed, NEW(MQMD), &gmo, sizeof text, text, &length);
+    OK(MQINQMP, c, gmo.MsgHandle, NEW(MQIMPO), &STRING("MQTopicString"), NEW(MQPD), &type, sizeof text, text, &length);
+    CHECK(length == 10 && STARTS(text, "fleet/" TRUCK));
+
+    gmo.Options = MQGMO_PROPERTIES_FORCE_MQRFH2;
+    gmo.MsgHandle = MQHM_NONE;
+    OK(MQGET, c, managed, NEW(MQMD), &gmo, sizeof text, text, &length);
+    CHECK(STARTS(text + MQRFH_STRUC_LENGTH_FIXED_2 + 4, "<mqps><Top>fleet/&#x1f69a;</Top>"));
+}
+
 SCENARIO(uninitialised_outputs) {
     MQHCONN c = connect_with(0);
     MQHOBJ q = open_queue(c, "Q", IN_OUT), managed = MQHO_NONE, hsub;
