@@ -353,27 +353,53 @@ func TestSiblingsThatShareAClusteredTopicReportTwoRoutes(t *testing.T) {
 	}
 }
 
+func TestPublicationWithheldFromANewParentIsAFinding(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		top, leaf := pair(t)
+		hub, former := start(t, "HUB"), start(t, "FORMER")
+		connect(hub, top)
+		connect(hub, former)
+		verifyFlow(leaf, top)
+		top.stopChannel("QM1.QM2")
+		hub.subscribe("LQ", "N/verify")
+		hub.join(former)
+		hub.MQSC("ALTER QMGR PARENT(' ')")
+		former.WaitLog("child HUB has left")
+		top.join(hub)
+		top.waitProxies("N/verify")
+		leaf.publish("N/verify", "x")
+		top.WaitTop("Publications missed", "on either side of the relation to HUB", "AMQ5835W")
+	})
+}
+
+// moveToUnknownMember has NEW publish while its topic host receives nothing. Then the host's child moves to NEW. Both that child and
+// another member subscribe.
+func moveToUnknownMember(t *testing.T) (hub, leaf, other node, published time.Time) {
+	hub, f2, other, _ := cluster(t, topicHost)
+	leaf, member := start(t, "LEAF"), start(t, "NEW")
+	connect(hub, leaf)
+	connect(member, leaf)
+	leaf.join(hub)
+	leaf.subscribe("LQ", "N/1")
+	other.subscribe("LQ", "N/1")
+	time.Sleep(time.Minute)
+	hub.MQSC("STOP CHANNEL(C.F1) MODE(FORCE)")
+	member.joinCluster(f2)
+	member.WaitFor("DISPLAY TPSTATUS('N') CLUSTER", "CLUSTER(C)")
+	published = time.Now()
+	must(t, member.tryPublish("N/1", mq.NewText("nonpersistent"), 0))
+	member.publish("N/1", "persistent")
+	time.Sleep(time.Minute)
+	leaf.join(member)
+	time.Sleep(time.Minute)
+	return hub, leaf, other, published
+}
+
 func TestRetriedDeadLetterReachesAChildThatMovedToAnUnknownMember(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
-		hub, f2, a, _ := cluster(t, topicHost)
-		leaf, member := start(t, "LEAF"), start(t, "NEW")
-		connect(hub, leaf)
-		connect(member, leaf)
-		leaf.join(hub)
-		leaf.subscribe("LQ", "N/1")
-		a.subscribe("LQ", "N/1")
-		time.Sleep(time.Minute)
-		hub.MQSC("STOP CHANNEL(C.F1) MODE(FORCE)")
-		member.joinCluster(f2)
-		member.WaitFor("DISPLAY TPSTATUS('N') CLUSTER", "CLUSTER(C)")
-		published := time.Now()
-		must(t, member.tryPublish("N/1", mq.NewText("nonpersistent"), 0))
-		member.publish("N/1", "persistent")
-		time.Sleep(time.Minute)
-		leaf.join(member)
-		time.Sleep(time.Minute)
+		hub, leaf, other, published := moveToUnknownMember(t)
 		hub.MQSC("START CHANNEL(C.F1)")
-		a.expect("LQ", "nonpersistent", "persistent")
+		other.expect("LQ", "nonpersistent", "persistent")
 		hub.WaitLog("AMQ5882E", "A retry reaches that child")
 		hub.wantIncident(missed, "member NEW was unknown here when a parent changed", published, published)
 		leaf.expect("LQ")
@@ -382,8 +408,19 @@ func TestRetriedDeadLetterReachesAChildThatMovedToAnUnknownMember(t *testing.T) 
 		retry.Body, retry.Format = hub.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION), ""
 		hub.PutMessage(pubs, retry)
 		leaf.expect("LQ", "persistent")
-		a.expect("LQ", "persistent")
+		other.expect("LQ", "persistent")
 		time.Sleep(time.Minute)
 		hub.expect("DLQ")
+	})
+}
+
+func TestUnusableDeadLetterQueueDoesNotHoldUpAnUnknownMember(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, _, other, _ := moveToUnknownMember(t)
+		hub.MQSC("ALTER QLOCAL(DLQ) PUT(DISABLED)\nALTER QLOCAL(SYSTEM.DEAD.LETTER.QUEUE) PUT(DISABLED)\nSTART CHANNEL(C.F1)")
+		other.expect("LQ", "nonpersistent", "persistent")
+		hub.WaitLog(missed)
+		hub.WaitLog("AMQ5883E", "no copy of message")
+		hub.WaitDepth(pubs, 0)
 	})
 }

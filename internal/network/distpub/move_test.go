@@ -192,8 +192,13 @@ func TestOverlappingMovesDuplicateNothing(t *testing.T) {
 		w.settle()
 		clear(w.stopped)
 		w.settle()
+		var findings string
 		for name, s := range w.sites {
 			w.equal(name, s.received(), "once")
+			findings += fmt.Sprint(s.engine.Findings(true))
+		}
+		if !strings.Contains(findings, "changes of PARENT have overlapped") {
+			w.Errorf("no finding tells of the loop: %s", findings)
 		}
 	})
 }
