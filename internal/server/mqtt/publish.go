@@ -47,7 +47,7 @@ func (c *conn) publish(raw packet.Raw) error {
 	switch {
 	case err != nil:
 		return err
-	case p.QoS == 2 && c.awaitsRelease(p.ID):
+	case p.QoS == 2 && c.isRepeated(p, &m):
 		b.replies = packet.Ack{Type: packet.PUBREC, ID: p.ID}.Append(b.replies, c.version, "")
 		return nil
 	case p.QoS == 2 && c.version == packet.V5 && c.unreleased() >= receiveMaximum:
@@ -128,7 +128,7 @@ func (c *conn) put(m *packet.Message, id uint16) error {
 		b.replies = packet.Ack{Type: replyType(m.QoS), ID: id}.Append(b.replies, c.version, "")
 	}
 	if m.QoS == 2 {
-		return c.setReceived(id, true)
+		return c.setReceived(id, m)
 	}
 	return nil
 }
@@ -183,28 +183,31 @@ func (c *conn) reserveID() error {
 }
 
 func (c *conn) unreleased() int {
-	n := len(c.session.received)
+	s := c.session
+	n := len(s.received) - len(s.doubtful) // the client may have released those
 	for id, received := range c.puts.ids {
-		if received && !c.session.received[id] {
+		_, doubtful := s.doubtful[id]
+		if counted := s.received[id] && !doubtful; received && !counted {
 			n++
-		} else if !received && c.session.received[id] {
+		} else if !received && counted {
 			n--
 		}
 	}
 	return n
 }
 
-// setReceived adds a change of the QoS 2 state to the batch.
-func (c *conn) setReceived(id uint16, received bool) error {
+// setReceived adds a change of the QoS 2 state to the batch. m is the message that has the id, or nil if it is released.
+func (c *conn) setReceived(id uint16, m *packet.Message) error {
 	b := &c.puts
 	if b.ids == nil {
 		b.ids = map[uint16]bool{}
 	}
-	if b.ids[id] = received; !c.session.Durable {
+	b.ids[id] = m != nil
+	if !c.session.Durable {
 		return nil
 	}
 	b.open = true
-	entry := c.session.receivedEntry(id, received)
+	entry := c.session.receivedEntry(id, m)
 	if err := c.mq.SetState(entry.Table, entry.Key, entry.Value); err != nil {
 		return c.fail("storing its session", err)
 	}
@@ -216,7 +219,7 @@ func (c *conn) release(id uint16) error {
 	ack := packet.Ack{Type: packet.PUBCOMP, ID: id}
 	if !c.awaitsRelease(id) {
 		ack.Code = packet.UnknownPacketID
-	} else if err := c.setReceived(id, false); err != nil {
+	} else if err := c.setReceived(id, nil); err != nil {
 		return err
 	}
 	c.puts.replies = ack.Append(c.puts.replies, c.version, "")

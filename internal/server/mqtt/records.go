@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
 // The records of sessions are described in docs/format/channels.md.
@@ -35,7 +36,7 @@ type record struct {
 	Will    *will                   `json:"will,omitempty"`
 	Shares  map[string]subscription `json:"shares,omitempty"`
 
-	Restored bool `json:"restored,omitempty"` // its client may hold packet ids that it does not know; see restore.go
+	Restored bool `json:"restored,omitempty"` // it may disagree with its client on the packet ids in use; see restore.go
 }
 
 func (s *session) key() []byte { return []byte(keyPrefix + s.id + "\x00") }
@@ -44,11 +45,12 @@ func (s *session) packetEntry(kind byte, id uint16, value []byte) qmgr.StateEntr
 	return qmgr.StateEntry{Table: store.TableChannels, Key: binary.BigEndian.AppendUint16(append(s.key(), kind), id), Value: value}
 }
 
-func (s *session) receivedEntry(id uint16, received bool) qmgr.StateEntry {
-	if !received {
+// receivedEntry deletes the entry if m is nil.
+func (s *session) receivedEntry(id uint16, m *packet.Message) qmgr.StateEntry {
+	if m == nil {
 		return s.packetEntry(receivedKind, id, nil)
 	}
-	return s.packetEntry(receivedKind, id, []byte{recordVersion})
+	return s.packetEntry(receivedKind, id, appendChecksum(append(make([]byte, 0, 8), recordVersion), m))
 }
 
 // flightSize is the length of a flight's entry.
@@ -96,7 +98,7 @@ func (s *session) erase() error {
 	}
 	entries := []qmgr.StateEntry{{Table: store.TableChannels, Key: s.key()}}
 	for id := range s.received {
-		entries = append(entries, s.receivedEntry(id, false))
+		entries = append(entries, s.receivedEntry(id, nil))
 	}
 	for _, f := range s.flights {
 		entries = append(entries, s.packetEntry(flightKind, f.id, nil))
@@ -151,7 +153,7 @@ func (e *Engine) loadEntry(id, rest string, value []byte) bool {
 	}
 	switch s := e.sessions[id]; {
 	case len(rest) == 3 && rest[0] == receivedKind:
-		s.setReceived(binary.BigEndian.Uint16([]byte(rest[1:])), true)
+		s.loadReceived(binary.BigEndian.Uint16([]byte(rest[1:])), string(value[1:]))
 	case len(rest) == 3 && rest[0] == flightKind && len(value) == flightSize:
 		f := &flight{id: binary.BigEndian.Uint16([]byte(rest[1:])), qos: 2, released: value[1] == 1, order: binary.BigEndian.Uint64(value[2:])}
 		f.key.number = binary.BigEndian.Uint64(value[10:])

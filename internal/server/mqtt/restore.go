@@ -2,8 +2,10 @@ package mqtt
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"slices"
 	"strings"
@@ -27,24 +29,22 @@ const (
 	releaseTimeout = 5 * time.Second
 )
 
-// AfterRestore prepares the stored sessions of a queue manager whose data has gone back in time. It deletes the ids that they
-// hold, which can repeat a message, and notes that their clients may hold unknown ones. It must precede the engine's Start.
+// AfterRestore marks the stored sessions of a queue manager whose data has gone back in time. It must precede the engine's Start.
+// If nothing was lost, or it is repeated, no message is doubled.
 func AfterRestore(ctx context.Context, m *qmgr.Manager) error {
 	var entries []qmgr.StateEntry
-	received := 0
-	err := m.RangeState(store.TableChannels, []byte(keyPrefix), func(key, value []byte) (err error) {
-		var r record
-		entry := qmgr.StateEntry{Table: store.TableChannels, Key: slices.Clone(key)}
-		switch _, rest, _ := strings.Cut(string(key[len(keyPrefix):]), "\x00"); {
-		case len(value) == 0 || value[0] != recordVersion: // load reports it
-		case len(rest) == 3 && rest[0] == receivedKind:
-			entries = append(entries, entry)
-			received++
-		case rest == "" && json.Unmarshal(value[1:], &r) == nil && !r.Restored:
-			r.Restored = true
-			entry.Value, err = r.encode()
-			entries = append(entries, entry)
+	err := m.RangeState(store.TableChannels, []byte(keyPrefix), func(key, value []byte) error {
+		_, rest, _ := strings.Cut(string(key[len(keyPrefix):]), "\x00")
+		if rest != "" || len(value) == 0 || value[0] != recordVersion {
+			return nil
 		}
+		var r record
+		if err := json.Unmarshal(value[1:], &r); err != nil || r.Restored {
+			return nil // load reports a damaged one
+		}
+		r.Restored = true
+		marked, err := r.encode()
+		entries = append(entries, qmgr.StateEntry{Table: store.TableChannels, Key: slices.Clone(key), Value: marked})
 		return err
 	})
 	for part := range slices.Chunk(entries, restoreBatch) {
@@ -53,13 +53,36 @@ func AfterRestore(ctx context.Context, m *qmgr.Manager) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("cannot prepare the MQTT sessions after a restore: %w", err)
-	}
-	if received > 0 {
-		m.Log().Warn().Int("messages", received).
-			Msg("MQTT messages with QoS 2 were unfinished in the restored data; if their clients send them again, they are published twice")
+		return fmt.Errorf("cannot mark the MQTT sessions as restored: %w", err)
 	}
 	return nil
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func appendChecksum(to []byte, m *packet.Message) []byte {
+	return binary.BigEndian.AppendUint32(to, crc32.Update(crc32.Checksum([]byte(m.Topic), castagnoli), castagnoli, m.Payload))
+}
+
+// loadReceived adds a stored id. checksum is empty if 0.8.0 has stored it.
+func (s *session) loadReceived(id uint16, checksum string) {
+	s.setReceived(id, true)
+	if !s.Restored {
+		return
+	}
+	if s.doubtful == nil {
+		s.doubtful = map[uint16]string{}
+	}
+	s.doubtful[id] = checksum
+}
+
+// isRepeated reports whether a message with QoS 2 has been published before. After a restore its id alone does not prove that.
+func (c *conn) isRepeated(p *packet.Publish, m *packet.Message) bool {
+	checksum, doubtful := c.session.doubtful[p.ID]
+	if _, changed := c.puts.ids[p.ID]; doubtful && !changed {
+		return p.Dup && checksum == string(appendChecksum(nil, m))
+	}
+	return c.awaitsRelease(p.ID)
 }
 
 // idRelease is a batch of PUBRELs for ids that the client of a restored session may hold.
@@ -94,6 +117,10 @@ func (d *deliverer) releaseIDs() {
 			r.unanswered = append(r.unanswered, id)
 			d.round.packets = packet.Ack{Type: packet.PUBREL, ID: id}.Append(d.round.packets, c.version, "")
 		}
+	}
+	if len(r.unanswered) == 0 {
+		s.released = r.upTo
+		return
 	}
 	r.timer = c.e.clock.AfterFunc(releaseTimeout, d.wake)
 	d.release = r

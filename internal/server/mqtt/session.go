@@ -42,7 +42,9 @@ type session struct {
 	flights  []*flight              // the messages to the client that await a reply, oldest first
 	lastID   uint16
 
-	released, lastReleased uint16 // if it is Restored, QoS 2 uses only the ids from 1 to released
+	// These are used if it is Restored.
+	doubtful               map[uint16]string // the ids in received that were loaded, with the checksums of their messages
+	released, lastReleased uint16            // messages to the client with QoS 2 use only the ids from 1 to released
 }
 
 // lockSession returns the session of a client id, with its turn held. The session may not exist yet.
@@ -317,6 +319,7 @@ func (s *session) logFailure(err error) {
 }
 
 func (s *session) setReceived(id uint16, received bool) {
+	delete(s.doubtful, id)
 	if !received {
 		delete(s.received, id)
 	} else if s.received == nil {

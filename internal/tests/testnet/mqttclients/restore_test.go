@@ -33,23 +33,34 @@ func (c *client) receiveHolding(held map[uint16]bool, count int) (bodies []strin
 	return bodies
 }
 
-func TestAfterARestoreANewMessageMayHaveAnOldPacketID(t *testing.T) {
+func TestAfterARestoreOnlyARepeatedMessageIsADuplicate(t *testing.T) {
 	eachVersion(t, func(t *testing.T, s *server) {
 		s.MQSC("DEFINE QLOCAL(OUT)\nDEFINE SUB(S) TOPICSTR('t') DEST(OUT) PSPROP(NONE)")
+		send := func(p *client, id uint16, body string, dup bool) {
+			p.write(p.publishPacket(message{topic: "t", body: body, qos: 2, id: id, dup: dup}))
+			p.await(v5.PUBREC)
+		}
 		p := s.resume("p")
-		p.write(p.publishPacket(message{topic: "t", body: "old", qos: 2, id: 3}))
-		p.await(v5.PUBREC)
+		for id := uint16(1); id <= 4; id++ {
+			send(p, id, fmt.Sprint("old ", id), false)
+		}
 		restore := s.BackUp()
 		p = s.resume("p")
-		p.ack(v5.PUBREL, 3)
-		p.await(v5.PUBCOMP)
+		for id := uint16(1); id <= 3; id++ {
+			p.ack(v5.PUBREL, id)
+			p.await(v5.PUBCOMP)
+		}
 		restore()
-		s.Restart() // the ids stay deleted
+		s.Drain("OUT")
+		s.Restart()
 
 		p = s.resume("p")
-		p.lastID = 2
-		p.publish("t", 2, "new")
-		equal(t, "publications", s.Drain("OUT"), []string{"old", "new"})
+		send(p, 1, "new", false)
+		send(p, 1, "new", true)
+		send(p, 2, "its first attempt was lost", true)
+		send(p, 3, "old 3", false) // the same reading again
+		send(p, 4, "old 4", true)
+		equal(t, "publications", s.Drain("OUT"), []string{"new", "its first attempt was lost", "old 3"})
 	})
 }
 
@@ -94,4 +105,26 @@ func TestAClientThatIgnoresReleasesGetsItsMessages(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestARestoredSessionResumesAFullWindow(t *testing.T) {
+	s := newServer(t, 4)
+	s.resume("c").subscribe(2, "t").disconnect()
+	s.Rehost()
+	var sent []string
+	for i := range 40 {
+		sent = append(sent, fmt.Sprint(i))
+	}
+	s.dial("p").publish("t", 2, sent...)
+	c := s.resume("c")
+	for unanswered := 0; unanswered < 32; {
+		r, err := c.read()
+		if must(t, err); r.kind == v5.PUBREL {
+			c.ack(v5.PUBCOMP, r.id)
+		} else {
+			unanswered++
+		}
+	}
+	s.Restart()
+	equal(t, "messages", s.resume("c").receiveHolding(map[uint16]bool{}, len(sent)), sent)
 }
