@@ -259,7 +259,7 @@ func (c *Conn) commitOnce(b *branch) XARet {
 func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 	defer s.excludeLoads(b)()
 	w := b.prepared
-	u := &uow{puts: w.puts[:len(w.puts):len(w.puts)], gets: w.gets, sent: w.sent}
+	u := &uow{puts: w.puts[:len(w.puts):len(w.puts)], gets: w.gets, sent: w.sent, inBranch: b.xid.Format != sharedXIDFormat}
 	for i := range w.retained {
 		op := w.retained[i]
 		u.retained = append(u.retained, &op)

@@ -144,6 +144,14 @@ func TestXALeavesOtherWorkOnIGQ(t *testing.T) {
 			check(p, x.Commit(p.Context()))
 			p.waiting(2, 1)
 		},
+		"a copy for a subscription that follows the prepare takes the channel": func(p *paths) {
+			x := p.a.beginXA(p)
+			check(p, x.put(topicOD("late"), 0, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN))
+			equal(p, x.prepare(), qmgr.XAOK)
+			p.a.MQSC("DEFINE SUB(LATE) TOPICSTR('late') DEST(RQ1)")
+			equal(p, x.XACommit(p.Context(), x.xid, qmgr.TMNoFlags), qmgr.XAOK)
+			p.waiting(0, 1)
+		},
 		"without a channel a branch cannot send": func(p *paths) {
 			p.a.MQSC("ALTER QREMOTE(RQ1) XMITQ(' ') FORCE\nDEFINE SUB(S) TOPICSTR('t') DEST(RQ1) REPLACE")
 			x := p.a.beginXA(p)
