@@ -187,7 +187,7 @@ func (a *Agent) deadLetterAll(ctx context.Context, source qmgr.Handle, member st
 		return
 	}
 	obstacle := cmp.Or(diagnosis.DeadLetterObstacle(a.manager), "the dead-letter queue does not accept them")
-	if mover.ClassOf(err).MustWait() || a.stranded[member] == obstacle {
+	if !errors.Is(err, errNotDeadLettered) || mover.ClassOf(err).MustWait() || a.stranded[member] == obstacle {
 		return
 	}
 	a.stranded[member] = obstacle

@@ -22,7 +22,10 @@ const (
 	batchBytes    = 4 << 20
 )
 
-var errCongested = errors.New("the destination queue is full")
+var (
+	errCongested       = errors.New("the destination queue is full")
+	errNotDeadLettered = errors.New("it cannot be dead-lettered")
+)
 
 // batch is one unit of work of the agent.
 type batch struct {
@@ -158,7 +161,7 @@ func (b *batch) reject(ctx context.Context, h xmitq.Header, body []byte, why mqi
 		u.Drop = &discard.Event{Reason: discard.IGQUndeliverable, Object: h.RemoteQName}
 	}
 	if _, err := mover.DeadLetter(ctx, b.conn, u); err != nil {
-		return fmt.Errorf("queue %s refused a message with %s, and it cannot be dead-lettered: %w", h.RemoteQName, why.Name(), err)
+		return fmt.Errorf("queue %s refused a message with %s, and %w: %w", h.RemoteQName, why.Name(), errNotDeadLettered, err)
 	}
 	b.undelivered++
 	return nil
