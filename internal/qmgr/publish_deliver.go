@@ -26,6 +26,7 @@ type publication struct {
 	opts     int32 // MQPMO_*
 	level    uint8 // PubLevel
 	owner    uint32
+	named    int32  // see javaTopic
 	conn     string // publisher's connection, for NOT_OWN_SUBS
 	rule     string // PMSGDLV or NPMSGDLV of the topic
 	useDLQ   bool

@@ -25,6 +25,7 @@ type RemotePublication struct {
 	head         *msghead.Head
 	body         []byte
 	flags, level byte
+	named        int32 // the bytes before its first surrogate, so that it is passed on as it came
 }
 
 // PutMillis returns when it was published in Unix milliseconds, or 0 if it was sent from the retained publications.
@@ -102,8 +103,8 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 	if len(data) < 2 || data[0] >= forwardRemoved && data[0] != removal || data[1] > pubsub.MaxSubLevel {
 		return nil, errors.New("invalid publication options")
 	}
-	topic, rest, ok := objdef.TakeText(data[2:])
-	topic = surrogates.Join(topic)
+	sent, rest, ok := objdef.TakeText(data[2:])
+	topic := surrogates.Join(sent)
 	if !ok || topic == "" || pubsub.CheckLen(topic) != nil || pubsub.IsAdminTopic(topic) {
 		return nil, errors.New("invalid topic string")
 	}
@@ -122,7 +123,11 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 	if version == nil && data[0] == removal || version != nil && version.Cleared && data[0] != removal {
 		return nil, errors.New("invalid version of a retained publication")
 	}
-	return &RemotePublication{Topic: topic, version: version, head: head, body: body, flags: data[0], level: data[1]}, nil
+	named := 0
+	for named < len(topic) && topic[named] == sent[named] {
+		named++
+	}
+	return &RemotePublication{Topic: topic, named: int32(named), version: version, head: head, body: body, flags: data[0], level: data[1]}, nil
 }
 
 // checkRemoteHead refuses a header that no publisher could have produced, and resets the fields that are local.
@@ -189,6 +194,7 @@ func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pub
 	expiry = topicExpiry(attrs, expiry)
 	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(now, expiry)
 	p := newPublication(c.m, r.Topic, r.head, r.body)
+	p.named = r.named
 	p.opts, p.owner, p.level, p.retained = mqi.MQPMO_SYNCPOINT, c.num, r.level, r.flags&forwardReplay != 0
 	if r.flags&forwardRetain != 0 {
 		p.opts |= mqi.MQPMO_RETAIN

@@ -122,7 +122,7 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	h.MD.GroupID, h.Deliver = mqi.ID{}, deliverAt(h.MD.Priority)
 	p := newPublication(m, topic, h, published(h, body))
 	p.owner, p.waitsForGroup = owner, true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
-	p.dry, p.publisher = u.dry, u.putter
+	p.dry, p.publisher, p.named = u.dry, u.putter, int32(len(topic))
 	p.setDeliveryRule(&attrs)
 	subs := p.recipients(p.candidates(nil))
 	forwarded, rc := m.forward(u, p, subs)

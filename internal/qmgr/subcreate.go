@@ -3,9 +3,9 @@ package qmgr
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
@@ -65,8 +65,8 @@ func (subs *Subscriptions) begin(change *Change) *creation {
 func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (queue *Object, err error) {
 	subs, work := n.subs, &n.work
 	announced := opt.topic
-	if opt.by != nil && opt.by.opt.Java && SubScheme(d) == pubsub.SchemeTopic { // the form in which up to 0.8.0 Java clients publish
-		announced = surrogates.Split(announced)
+	if opt.by != nil && opt.by.opt.Java && SubScheme(d) == pubsub.SchemeTopic {
+		announced = javaTopic(announced, len(strings.TrimSuffix(announced, d.Get("TOPICSTR"))))
 	}
 	d.SetSubExtra(objdef.SubExtra{Announced: announced, Group: opt.group, Shared: opt.shared, Inbox: opt.inbox, Expires: subs.expiryOf(d)})
 	if d.Get("DESTCLAS") == "MANAGED" {

@@ -82,6 +82,18 @@ func publishAsJava(t *testing.T, n *node, topic, text string) {
 	}
 }
 
+// publishThroughAlias publishes as a Java client on the string of a topic object, which is in UTF-8 in every release.
+func publishThroughAlias(t *testing.T, from, to *node) {
+	t.Helper()
+	c, m := from.Connect(), mq.NewText("named")
+	defer c.Close()
+	m.Persistence, m.ApplType = mq.Persistent, mqi.MQAT_JAVA
+	if err := c.Put1(t.Context(), "T", m, mq.PutOptions{Flags: mqi.MQPMO_SET_ALL_CONTEXT}); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, to, "IN", "named")
+}
+
 func TestJavaClientsOfAnEarlierReleaseKeepTheirTopics(t *testing.T) {
 	testtier.Long(t)
 	mixes(t, testnet.EighthRelease, []string{"AB"}, func(t *testing.T, a, b *node) {
@@ -91,13 +103,19 @@ func TestJavaClientsOfAnEarlierReleaseKeepTheirTopics(t *testing.T) {
 			c, _ := subscribeDurably(t, n, o)
 			c.Close()
 		}
-		a.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "TOPICSTR(b/")
-		b.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "TOPICSTR(a/")
+		for n, other := range map[*node]*node{a: b, b: a} {
+			n.MQSC(`DEFINE SUB(NAMED) TOPICSTR('%s/🚚') DEST(IN) PSPROP(NONE)
+DEFINE TOPIC(T) TOPICSTR('%s/🚚')
+DEFINE QALIAS(T) TARGTYPE(TOPIC) TARGET(T)`, n.Name, other.Name)
+		}
+		a.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "TOPICSTR(b/", "TOPICSTR(B/")
+		b.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "TOPICSTR(a/", "TOPICSTR(A/")
 		throughUpgrades(a, b, func(from, to *node) {
 			publishAsJava(t, from, options[to].Topic, "text")
 			c, s := subscribeDurably(t, to, options[to])
 			next(t, s, "text")
 			c.Close()
+			publishThroughAlias(t, from, to)
 		})
 		retain(t, a, "b/🚚", "UTF-8")
 		_, s := subscribeDurably(t, b, options[b])
