@@ -49,7 +49,7 @@ func (a action) moveToNewMember(publish, beforeRepair func()) {
 	time.Sleep(quietTime)
 	joining := a.part(joinCluster, member)
 	w.locked(func() { member.outside = false })
-	member.insist(member.setCluster("C"), member.senderTo(w.nodes[1]))
+	member.insist(member.setCluster("C"), member.senderTo(member.repository()))
 	time.Sleep(quietTime)
 	joining.end()
 	publish()
@@ -63,7 +63,6 @@ func (a action) moveToNewMember(publish, beforeRepair func()) {
 	beforeRepair()
 	host.insist(startChannel("TO.A"))
 	silence.end()
-	member.insist(member.senderTo(host), "DELETE CHANNEL(TO.B)") // as in every other history
 }
 
 func (a action) drillMoveToNewMember() {
