@@ -36,7 +36,8 @@ func userAddCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "add QM NAME", Short: "add a user, or change a user's password and groups", Args: cobra.ExactArgs(2),
 		Example: cli.Examples("qmgrd user add QM1 app --group apps <password"),
 		Long: "add reads the password as one line of standard input, or prompts twice on a terminal. A member of group\n" +
-			auth.AdminGroup + " is an administrator. Without --group an existing user keeps its groups.",
+			auth.AdminGroup + " is an administrator. --group replaces the groups of an existing user, who otherwise keeps them.\n" +
+			"--group '' withdraws them all.",
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := cli.DataDir(c)
 			if err != nil {
@@ -44,13 +45,16 @@ func userAddCommand(e *cli.Env) *cobra.Command {
 			}
 			return userAdd(e, dir, args[0], args[1], groups, c.Flags().Changed("group"))
 		}}
-	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "add the user to this `group`; may be repeated")
+	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "a `group` of the user; repeat it for each, or give '' for none")
 	return c
 }
 
 func userAdd(e *cli.Env, dir, qm, name string, groups []string, given bool) error {
 	if err := auth.ValidUser(name); err != nil {
 		return fmt.Errorf("user: %w", err)
+	}
+	if len(groups) == 1 && groups[0] == "" {
+		groups = nil
 	}
 	if err := e.ActAsOwner(dir, qm); err != nil {
 		return err
