@@ -94,20 +94,26 @@ func WaitingMembers(m *qmgr.Manager) string {
 		return ""
 	}
 	var parts []string
-	for _, member := range append(group.Peers(), m.Name()) {
-		switch n := m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages; {
-		case n == 0:
-		case group.IsAbsent(member):
-			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
-		default:
-			parts = append(parts, fmt.Sprintf("%d wait for member %s, which does not respond or has a full queue that holds up all others "+
-				"(qmgrd top there shows which)", n, member))
-		}
-	}
+	waiting := func(member string) int { return m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages }
 	removed, leader := group.Removed()
 	for _, member := range removed {
-		if n := m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages; n > 0 {
+		if n := waiting(member); n > 0 {
 			parts = append(parts, fmt.Sprintf("%d wait for the removed member %s: %s", n, member, whyNotDeadLettered(m, leader)))
+		}
+	}
+	active := slices.DeleteFunc(append(group.Peers(), m.Name()), group.IsAbsent)
+	for _, member := range group.Peers() {
+		if n := waiting(member); n > 0 && !slices.Contains(active, member) {
+			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
+		}
+	}
+	format := "%d wait for member %s, which does not respond or has a full queue that holds up all others (qmgrd top there shows which)"
+	if len(parts) > 0 { // those explain the queue's age, so the others may only be passing
+		format = "%d are for the active member %s"
+	}
+	for _, member := range active {
+		if n := waiting(member); n > 0 {
+			parts = append(parts, fmt.Sprintf(format, n, member))
 		}
 	}
 	return strings.Join(parts, "; ")

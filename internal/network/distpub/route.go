@@ -93,7 +93,8 @@ func (e *Engine) Preview(topic string, interested []pubsub.Peer, persistent bool
 func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
 	e.counters.forwardFailures.Add(1)
 	e.log.errorf(msgPublicationFailed, manager, "a publication on %.200q cannot be sent to queue manager %s: %s. It is handled as "+
-		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
+		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue. If it is a child that is gone for good, use "+
+		"RESET QMGR TYPE(PUBSUB) CHILD(%[2]s)", topic, manager, describe(rc))
 }
 
 // reportNotes logs the notes of a decision that was made with a view.

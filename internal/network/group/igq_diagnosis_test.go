@@ -75,6 +75,10 @@ func TestTopSaysWhyMessagesForARemovedMemberStay(t *testing.T) {
 	_, err := node.Evict(t.Context(), a.config, c.Name)
 	check(t, err)
 	a.WaitTop("1 wait for the removed member QMG3: no dead-letter queue is set")
+	a.WaitNetwork("1 wait for the removed member QMG3")
+	if view := fmt.Sprint(a.Network()); strings.Contains(view, "does not respond") {
+		t.Error("the inquiry's own messages count against a member:", view)
+	}
 	b.WaitTop("1 wait for the removed member QMG3: QMG1 must dead-letter them")
 	a.WaitLog("AMQ8598E", "no dead-letter queue is set")
 	a.MQSC("ALTER QMGR DEADQ(MISSING)")
