@@ -3,6 +3,7 @@ package qmgr
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -106,7 +107,7 @@ func (st *subState) createdAfter(c *retain.Change) bool {
 func (subs *Subscriptions) convertRetainedTopics() {
 	log := subs.m.opt.Log
 	err := subs.retain.ConvertTopics(func(topic string) {
-		log.Warn().Str("topic", topic).
+		log.Warn().Str(obs.FieldAMQ, "AMQ5869W").Str("topic", topic).
 			Msg("an earlier release kept a second retained publication on this topic for Java clients; the later one replaces the other")
 	})
 	if err != nil {

@@ -120,7 +120,8 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u != nil && m.hasShared(u):
-		m.opt.Log.Warn().Err(errSharedPrepare).Str("queue", u.sharedQueue()).Msg("an XA transaction was rolled back")
+		m.opt.Log.Warn().Err(errSharedPrepare).Str("queue", u.sharedQueue()).
+			Msg("an XA transaction was rolled back; it can reach another member only through an ordinary transmission queue and a channel")
 		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u == nil || u.empty():

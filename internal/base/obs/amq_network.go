@@ -44,6 +44,8 @@ var networkNotices = map[string]Notice{
 		"Run CLEAR TOPICSTR on that queue manager and on those beyond it."},
 	"AMQ5868": {"A retained publication was passed on to other queue managers, but could not be retained here.",
 		"Repair SYSTEM.RETAINED.PUB.QUEUE, then run REFRESH QMGR TYPE(PROXYSUB)."},
+	"AMQ5869": {"An earlier release kept two retained publications for a topic string with a character above U+FFFF. The later one stays.",
+		"Publish it again if the other was the right one."},
 	"AMQ5882": {"A publication could not be delivered and is on the dead-letter queue.",
 		"Remove the cause in its dead-letter header, then retry it."},
 	"AMQ5883": {"A publication could be neither delivered nor put on a dead-letter queue.",
