@@ -23,10 +23,13 @@ func isFile(name string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// Existing returns the database that a name stands for. A file of exactly that name wins; otherwise the name may lack its suffix.
-// storeType may be blank.
+// Existing returns the database that a name stands for. A file of exactly that name wins; otherwise the name may lack its suffix,
+// unless the database was removed under this name. storeType may be blank.
 func Existing(name, storeType string) string {
 	if name == "" || isFile(name) {
+		return name
+	}
+	if _, removed := findTwins(name, twins.isRemoved); removed {
 		return name
 	}
 	for _, suffix := range append([]string{suffixes[storeType]}, knownSuffixes...) {
