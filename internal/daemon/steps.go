@@ -100,7 +100,7 @@ func (d *daemon) openLogs(context.Context) error {
 		d.log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msg(w)
 	}
 	if d.controllerWarning != "" {
-		d.log.Warn().Msg(d.controllerWarning)
+		d.log.Error().Msg(d.controllerWarning)
 	}
 	if d.created {
 		d.logCreation()
