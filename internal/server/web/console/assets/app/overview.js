@@ -34,13 +34,17 @@ export function overviewView(view) {
     const [o, status, queues] = await Promise.all([get('qmgrd/overview'), get('qmgrd/status'), get('qmgrd/queues', { limit: 1 })]);
     return () => {
       traffic.add(queues);
+      const findings = nested(o.findings), warnings = (status.warnings ?? []).filter(text => !findings.some(f => repeats(f, text)));
       update(content, note(`${status.status} · Started ${dateTime(o.started)} · qmgrd ${o.version}`),
-        stack(...(status.warnings ?? []).map(text => h('p', { class: 'notice warn' }, text))),
-        findingTable(nested(o.findings)), traffic.charts(),
+        stack(...warnings.map(text => h('p', { class: 'notice warn' }, text))),
+        findingTable(findings), traffic.charts(),
         columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(status)));
     };
   });
 }
+
+/** Reports whether a warning of the status only repeats a finding. @param {Finding} finding @param {string} warning */
+const repeats = ({ name, cause }, warning) => cause !== '' && (warning === cause || warning.endsWith(cause) && warning.includes(name));
 
 /** @param {Finding} finding */
 function subject({ kind, name }) {
