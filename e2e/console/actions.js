@@ -293,7 +293,7 @@ test('a diagnosis offers its remedy', async () => {
   await see(admin, 'h1', 'Message');
   const retry = `/qmgrd/message/retry?${admin.url().split('?')[1]}`; // a read-only user has no button for it
   assert.equal((await post(watcher, retry)).status(), 403);
-  await press('Retry delivery')(admin);
+  await press('Retry 1 message')(admin);
   await see(admin, '[role=status]', 'was put to PAYMENTS');
   await act('queue?name=DEAD', async page => {
     await page.check('tr:has-text("three") input');
@@ -398,7 +398,7 @@ test('a publication is retained and cleared, and a subscription is listed and de
     await page.check('dialog [type=checkbox]');
   }, 'Publish a message', 'was published');
   assert.deepEqual(bodies('NEWS').map(body => body.slice(-8)).slice(-1), ['headline']);
-  await act('topics?topic=news', press('Clear publication'), "CLEAR TOPICSTR('news') CLRTYPE(RETAINED)", /AMQ\d+I/);
+  await act('topics?topic=news', press('Clear 1 publication'), "CLEAR TOPICSTR('news') CLRTYPE(RETAINED)", /AMQ\d+I/);
   await act('objects?kind=sub', async page => {
     await page.click('td a:has-text("injected")');
     await press('Delete')(page);

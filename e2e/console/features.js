@@ -111,7 +111,7 @@ test('topics say what keeps them, and the suggested commands release them', asyn
   await enter();
   await see(page, 'section', 'Why this topic is in use', `Kept by ${reasons.join(', ')}`);
   qm.mqsc('ALTER QMGR TREELIFE(0)');
-  for (const label of ['Delete subscription', 'Clear publication', 'Delete topic object']) {
+  for (const label of ['Delete subscription', 'Clear 1 publication', 'Delete topic object']) {
     await page.click(`dd button:text-is("${label}")`);
     await page.click('dialog button.primary');
     await page.click('dialog button:text-is("Close")');
@@ -146,6 +146,15 @@ test('the overview names a full queue, and its pages say who changed it', async 
     await see(page, '[aria-label=Changes] tr', 'console, 127.0.0.1', '1 message discarded');
     assert.equal(await page.locator('#injected').count(), 0);
   }
+});
+
+test('the overview shows a problem once, although the status has it too', async t => {
+  const connAuth = qm.mqsc('DISPLAY QMGR CONNAUTH').match(/CONNAUTH\((.*)\)/)?.[1];
+  qm.mqsc('DEFINE AUTHINFO(PENDING) AUTHTYPE(IDPWOS) FAILDLAY(7)\nALTER QMGR CONNAUTH(PENDING)');
+  t.after(() => qm.mqsc(`ALTER QMGR CONNAUTH('${connAuth}')`));
+  await open(page, 'overview');
+  await see(page, 'tr', 'Not in effect', 'a change of CONNAUTH');
+  assert.equal(await page.locator('main .notice:has-text("a change of CONNAUTH")').count(), 0);
 });
 
 test('queues are sorted by rate', async () => {
@@ -341,7 +350,7 @@ test('a dead letter on a shared queue is retried, and a selected message is move
   await see(page, 'h1', 'MQSC');
   await open(page, 'queue?name=SHARED.DEAD');
   await page.click('tr:has-text("two") a');
-  await page.click('button:text-is("Retry delivery")');
+  await page.click('button:text-is("Retry 1 message")');
   await see(page, '[role=status]', 'was put to RESCUED');
   assert.equal(qm.qmgrd('browse', ['RESCUED']), 'two\n');
   assert.match(qm.qmgrd('browse', ['SHARED.DEAD']), /^DLH [^]*one\n$/);

@@ -223,12 +223,12 @@ test('a queue with messages is not deleted', async () => {
 });
 
 test('deleting a subscription states its messages, and is refused if there are more', async () => {
-  for (const [view, label] of [['topics?topic=news&sort=name', 'Delete subscription'], ['objects?kind=sub', 'Delete']]) {
+  for (const view of ['topics?topic=news&sort=name', 'objects?kind=sub']) {
     qm.mqsc("DEFINE SUB(NEWS) TOPICSTR('news') DESTCLAS(MANAGED)");
     qm.qmgrd('publish', ['news'], '1\n2\n');
     await open(page, view);
-    if (label === 'Delete') await page.click('td a:text-is("NEWS")');
-    await press(label);
+    if (view.startsWith('objects')) await page.click('td a:text-is("NEWS")');
+    await press('Delete subscription and 2 messages');
     await refusedUntilRaised(() => qm.qmgrd('publish', ['news'], '3'));
   }
 });
@@ -242,6 +242,20 @@ test('the remedy for retained publications is refused if there are more than it 
   await refusedUntilRaised(() => retain(3));
 });
 
+test("a remedy keeps to its button's number, although the branch has grown since", async () => {
+  /** @param {number} n */
+  const retain = n => qm.qmgrd('publish', [`gauges/${n}`, '--retain'], 'value');
+  range(1, 2).forEach(retain);
+  await open(page, 'topics?topic=gauges');
+  await page.route('**/qmgrd/branches?*commands=yes*', route => {
+    retain(3);
+    return route.continue();
+  }, { times: 1 });
+  await press('Clear 2 retained publications');
+  await run('Run and discard up to 2 messages', 'messages to discard: 3, but the limit is 2; discarded: 0', '[role=alert]');
+  await page.keyboard.press('Escape');
+});
+
 test('the subscriptions of a remedy share its number', async () => {
   for (const n of range(1, 2)) {
     qm.qmgrd('publish', [`sessions/${n}`, '--retain'], 'first');
@@ -250,7 +264,7 @@ test('the subscriptions of a remedy share its number', async () => {
     qm.qmgrd('publish', [`sessions/${n}`], 'waiting');
   }
   await open(page, 'topics?topic=sessions');
-  await press('Delete 2 durable subscriptions');
+  await press('Delete 2 durable subscriptions and 2 messages');
   await see(page, 'dialog button', 'up to 2 messages');
   qm.qmgrd('publish', ['sessions/1'], 'late');
   await run('Run and discard up to 2 messages', 'messages to discard: 1, but the limit is 0', '[role=alert]');

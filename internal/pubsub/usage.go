@@ -43,6 +43,7 @@ type SubUsage struct {
 	Durable  bool   `json:"durable"`
 	Open     bool   `json:"open"`
 	ProxyFor string `json:"proxyFor,omitempty"` // the queue manager that has asked for a proxy subscription
+	Backlog  *int   `json:"backlog,omitempty"`  // the depth of its managed queue; the tree does not set it
 }
 
 // LevelQuery selects a page of the children of one topic.
@@ -129,7 +130,8 @@ func (t *Tree) usage(n *Node) Usage {
 	}
 	for _, subs := range [][]*Sub{e.subs, e.wild} {
 		for _, s := range subs[:min(len(subs), namedHolders-len(u.Subscriptions))] {
-			u.Subscriptions = append(u.Subscriptions, SubUsage{s.Name, s.Topic, s.Durable, s.Conn() != "", proxyFor(s)})
+			u.Subscriptions = append(u.Subscriptions,
+				SubUsage{Name: s.Name, Filter: s.Topic, Durable: s.Durable, Open: s.Conn() != "", ProxyFor: proxyFor(s)})
 		}
 	}
 	return u

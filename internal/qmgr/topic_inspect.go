@@ -55,9 +55,33 @@ func (subs *Subscriptions) ManagedBacklog(s *pubsub.Sub) (depth int, abandoned b
 	if d == nil || s.Conn() != "" || objdef.ManagedQueue(d) == "" {
 		return 0, false
 	}
-	o := subs.m.Lookup(ClassQueue, objdef.ManagedQueue(d))
-	if o == nil || o.Queue == nil {
+	q := subs.managedQueueOf(d)
+	if q == nil {
 		return 0, s.Type == pubsub.SubAPI
 	}
-	return o.Queue.depth(), !o.Queue.inUse()
+	return q.depth(), !q.inUse()
+}
+
+// CountBacklogs sets Backlog for the durable subscriptions that have a managed queue.
+func (subs *Subscriptions) CountBacklogs(list []pubsub.SubUsage) {
+	for i, u := range list {
+		sub := subs.m.Lookup(ClassSub, u.Name)
+		if !u.Durable || sub == nil {
+			continue
+		}
+		if q := subs.managedQueueOf(sub.Def()); q != nil {
+			list[i].Backlog = new(q.depth())
+		}
+	}
+}
+
+// managedQueueOf returns nil if the subscription has been deleted, or has no managed queue now.
+func (subs *Subscriptions) managedQueueOf(d *Def) *Queue {
+	if d == nil {
+		return nil
+	}
+	if o := subs.m.Lookup(ClassQueue, objdef.ManagedQueue(d)); o != nil {
+		return o.Queue
+	}
+	return nil
 }

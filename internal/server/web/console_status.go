@@ -90,6 +90,7 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9130E", "topic %s is not in the topic tree", exchange.Clip(q.Get("topic")))
 	}
 	m.Topics().CountBranches(&level, !q.Has("topic"))
+	m.Subscriptions().CountBacklogs(level.Self.Subscriptions)
 	level.Explain(s.opt.Clock.Now())
 	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
 	page.Topics, page.Subscriptions = m.TreeCounts()

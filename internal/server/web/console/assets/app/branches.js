@@ -1,6 +1,6 @@
 // What the branches of the topic tree cost, and their remedies. The queue manager counts and words both, as for qmgrd topics.
 import { ApiError, get } from './api.js';
-import { askCommands } from './command.js';
+import { askCommands, withMessages } from './command.js';
 import { h } from './dom.js';
 import { bytes, duration, number, visible } from './format.js';
 import { bar, card, fields, link, table } from './widgets.js';
@@ -57,24 +57,30 @@ export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
   ['Added by', addedBy],
 ], query.match ? 'No name on this level contains that text.' : 'There are no topics below this one.');
 
+/** The label of a deletion counts only subscriptions. @param {string} label @param {number} [discards] */
+const stating = (label, discards) => (label.startsWith('Delete ') ? withMessages(label, discards) : label);
+
 /** @param {Survey} survey */
 export function branchCard({ summary, total, exact, remedies, warnings = [], memory }) {
   return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
     fields([['Added by', addedBy(total)],
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
     ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
-    ...remedies.map(({ label, effect }, i) => label ? bar(h('button', { type: 'button', 'data-remedy': i }, label))
-      : h('p', { class: 'muted' }, effect)),
+    ...remedies.map(({ label, effect, discards }, i) => !label ? h('p', { class: 'muted' }, effect)
+      : bar(h('button', { type: 'button', 'data-remedy': i, 'data-stated': discards }, stating(label, discards)))),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
 }
 
-/** Counts the branch again, so that the dialog says what its commands would remove now. @param {string | null} topic @param {number} index */
-export async function offerRemedy(topic, index) {
+/**
+ * Counts the branch again, so that the dialog says what its commands would remove now. Its limit is at most the button's number.
+ * @param {string | null} topic @param {{remedy?: string, stated?: string}} button The data of the remedy's button.
+ */
+export async function offerRemedy(topic, { remedy, stated }) {
   /** @type {Survey} */
   const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
-  const { label, effect, commands, discards } = remedies[index] ?? {};
+  const { label, effect, commands, discards } = remedies[Number(remedy)] ?? {};
   if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
-  askCommands({ title: label, warning: visible(effect), discards }, commands);
+  askCommands({ title: label, warning: visible(effect), discards: discards && Math.min(discards, Number(stated ?? 0)) }, commands);
 }
 
 /** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */

@@ -1,10 +1,8 @@
 // Builds MQSC commands, shows them and runs them.
-import { ApiError, display, mqscPath, send } from './api.js';
+import { ApiError, mqscPath, send } from './api.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { count, number } from './format.js';
-
-/** @typedef {{name?: string, id?: string}} Subscription */
 
 const SHOWN_COMMANDS = 8;
 
@@ -66,35 +64,19 @@ export function askCommands({ discards, ...action }, commands) {
  * @param {object} [options]
  * @param {string} [options.warning] What is destroyed.
  * @param {string} [options.then] The page to open afterwards.
- * @param {number} [options.discards] How many messages are discarded, or
- * @param {Subscription} [options.subscription] whose messages are.
+ * @param {number} [options.discards] How many messages are discarded. The label must state it, unless it is 0.
  */
-export const commandButton = (label, command, { warning, then, discards, subscription } = {}) => h('button', {
-  type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then, 'data-discards': discards,
-  'data-subscription': subscription && JSON.stringify(subscription),
-}, label);
+export const commandButton = (label, command, { warning, then, discards } = {}) =>
+  h('button', { type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then, 'data-discards': discards }, label);
 
-/**
- * Returns the depth of a subscription's managed queue, 0 if the user cannot display that, or nothing if it has another queue.
- * @param {Subscription} subscription
- */
-async function backlogOf({ name, id }) {
-  try {
-    const [row] = (await display('sub', name, id ? { subid: id } : {}, ['dest', 'destclas'])).filter(r => id || r.sub === name?.trim());
-    if (row?.destclas === 'PROVIDED') return undefined;
-    return row ? Number((await display('qlocal', row.dest, {}, ['curdepth']))[0]?.curdepth ?? 0) : 0;
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-    return 0; // the refusal of the command gives the number
-  }
-}
+/** Adds to a label the messages that are deleted with an object. @param {string} label @param {number} [discards] */
+export const withMessages = (label, discards) => (discards ? `${label} and ${count(discards, 'message')}` : label);
 
 /** @param {MouseEvent} event */
-export async function onCommandButton({ target }) {
+export function onCommandButton({ target }) {
   if (!(target instanceof HTMLButtonElement) || target.dataset.command === undefined) return;
-  const { command, warning, then, discards, subscription } = target.dataset, title = target.textContent ?? '';
-  const counted = subscription ? await backlogOf(JSON.parse(subscription)) : discards === undefined ? undefined : Number(discards);
-  askCommands({ title, warning, then, discards: counted }, [command]);
+  const { command, warning, then, discards } = target.dataset;
+  askCommands({ title: target.textContent ?? '', warning, then, discards: discards === undefined ? undefined : Number(discards) }, [command]);
 }
 
 /** @param {string} name */

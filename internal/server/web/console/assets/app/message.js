@@ -41,6 +41,6 @@ function deadLetter(view, queue, m) {
     outcome.classList.replace('bad', 'good');
     outcome.textContent = `The message was put to ${m.destination} and removed from ${queue}.`;
   };
-  const control = button('Retry delivery', () => view.attempt(retry), 'primary');
+  const control = button('Retry 1 message', () => view.attempt(retry), 'primary');
   return bar(outcome, control);
 }

@@ -2,7 +2,7 @@
 import { ApiError, display, get, queryString, session } from './api.js';
 import { arrange } from './attribute-groups.js';
 import { changeList } from './changes.js';
-import { commandButton, quote, runCommand } from './command.js';
+import { commandButton, quote, runCommand, withMessages } from './command.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { KINDS, knownKind } from './objects.js';
@@ -117,6 +117,16 @@ function deletionWarning(kind, disposition) {
   return 'The definition is deleted.';
 }
 
+/** Returns 0 if the user cannot display the queue; a refused deletion then gives the number. @param {string} queue */
+async function depthOf(queue) {
+  try {
+    return Number((await display('qlocal', queue, {}, ['curdepth']))[0]?.curdepth ?? 0);
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return 0;
+  }
+}
+
 /** @param {string} kind @param {string} name @param {string | null} id A subscription's identifier. @param {string | null} chosen The type. */
 async function alterForm(kind, name, id, chosen) {
   const { key, typeKey, controls } = KINDS[kind];
@@ -126,11 +136,10 @@ async function alterForm(kind, name, id, chosen) {
   const type = typeKey && row[typeKey], subscription = id && `SUB SUBID(${quote(row.subid)})`;
   const fields = (await attributesOf(kind, type, 'alter')).filter(a => a.name.toLowerCase() in row).map(a => field(a, row[a.name.toLowerCase()]));
   const channelTable = kind === 'channel' ? ` CHLTABLE(${type === 'CLNTCONN' ? 'CLNTTBL' : 'QMGRTBL'})` : '';
-  const remove = kind !== 'qmgr' && commandButton('Delete', `DELETE ${subscription || identity(kind, name, undefined)}${channelTable}`, {
-    warning: deletionWarning(kind, row.qsgdisp),
-    subscription: kind === 'sub' ? { id: row.subid } : undefined,
-    then: `#objects${queryString({ kind })}`,
-  });
+  const discards = kind === 'sub' && row.destclas !== 'PROVIDED' ? await depthOf(row.dest) : undefined;
+  const remove = kind !== 'qmgr' && commandButton(withMessages(discards ? 'Delete subscription' : 'Delete', discards),
+    `DELETE ${subscription || identity(kind, name, undefined)}${channelTable}`,
+    { warning: deletionWarning(kind, row.qsgdisp), discards, then: `#objects${queryString({ kind })}` });
   const save = () => submit(`ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, fields, undefined);
   const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, row) ?? [], remove),
     ...fieldGroups(type ?? kind, fields));

@@ -2,7 +2,7 @@
 import { ApiError, get, queryString } from './api.js';
 import { branchCard, branchTable, offerRemedy, retainedLoader } from './branches.js';
 import { chart } from './chart.js';
-import { closeConnection, commandButton, quote } from './command.js';
+import { closeConnection, commandButton, quote, withMessages } from './command.js';
 import { h, update } from './dom.js';
 import { dateTime, duration, number, visible } from './format.js';
 import { Pager } from './pager.js';
@@ -10,7 +10,7 @@ import { explainButton, publishButton } from './put.js';
 import { card, columns, fields, filters, form, link, searchBox, select, stack, table } from './widgets.js';
 
 /**
- * @typedef {{name: string, filter: string, durable: boolean, open: boolean, proxyFor?: string}} Subscription
+ * @typedef {{name: string, filter: string, durable: boolean, open: boolean, proxyFor?: string, backlog?: number}} Subscription
  * @typedef {{topic: string, children?: number, object?: string, retained?: boolean, retainedUntil?: string, publishers?: number,
  *   connections?: string[], subscribers?: number, subscriptions?: Subscription[], unused?: boolean,
  *   keptBy?: string[], removal?: string}} Usage
@@ -42,7 +42,7 @@ export function topicsView(view) {
   view.show('Topics', form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
     summary, filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
   summary.onclick = ({ target: clicked }) => {
-    if (clicked instanceof HTMLElement && clicked.dataset.remedy) view.attempt(() => offerRemedy(topic, Number(clicked.dataset.remedy)));
+    if (clicked instanceof HTMLElement && clicked.dataset.remedy) view.attempt(() => offerRemedy(topic, { ...clicked.dataset }));
   };
   /** @type {import('./chart.js').Point[]} */
   let points = [];
@@ -168,8 +168,8 @@ const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor
 
 /** @param {Subscription} s @param {boolean} frees Deleting it can free its topic. */
 const subscription = (s, frees) => withCommand(`${visible(s.filter)} (${subscriptionUse(s)})`,
-  frees && s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
-    { warning: 'The subscription is deleted, with the publications on its managed queue.', subscription: { name: s.name } }));
+  frees && s.durable && !s.proxyFor && commandButton(withMessages('Delete subscription', s.backlog), `DELETE SUB(${quote(s.name)})`,
+    { warning: 'The subscription is deleted, with the publications on its managed queue.', discards: s.backlog }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
 function topicCard({ self: u }) {
@@ -179,7 +179,7 @@ function topicCard({ self: u }) {
     ['Topic object', u.object && withCommand(u.object, !u.object.startsWith('SYSTEM.') &&
       commandButton('Delete topic object', `DELETE TOPIC(${quote(u.object)})`, { warning: 'The definition is deleted.' }))],
     ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
-      !wildcard && commandButton('Clear publication', `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`,
+      !wildcard && commandButton('Clear 1 publication', `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`,
         { warning: 'New subscribers will no longer receive it.', discards: 1 }))],
     ['Subscriptions', holders(u.subscriptions?.map(s => subscription(s, !u.children)), u.subscribers)],
     ['Publishers', holders(publishers, u.publishers)],
