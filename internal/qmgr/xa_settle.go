@@ -121,7 +121,7 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		return XARBRollback
 	case u != nil && m.hasShared(u):
 		m.opt.Log.Warn().Err(errSharedPrepare).Str("queue", u.sharedQueue()).
-			Msg("an XA transaction was rolled back; it can reach another member only through an ordinary transmission queue and a channel")
+			Msg("an XA transaction was rolled back; use only private queues in it, and a channel to reach another member")
 		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u == nil || u.empty():
