@@ -180,7 +180,7 @@ SCENARIO(emoji) {
     publish(c, "fleet/" TRUCK, 0, "second");
 
     MQGMO gmo = {MQGMO_DEFAULT};
-    MQLONG length, type = MQTYPE_STRING;
+    MQLONG length = 0, type = MQTYPE_STRING;
     gmo.Version = MQGMO_VERSION_4;
     gmo.Options = MQGMO_PROPERTIES_IN_HANDLE;
     gmo.MsgHandle = create(c);
