@@ -79,9 +79,9 @@ func userAdd(e *cli.Env, dir, qm, name string, groups []string, given bool) erro
 	return nil
 }
 
-// reportUserChange gives scripts the released line, and adds only to its end.
+// reportUserChange keeps the released line for scripts. Its advice still applies the change at once.
 func reportUserChange(e *cli.Env, qm, name, change string) {
-	effect := "run REFRESH SECURITY if the queue manager is running and you cannot wait two seconds for it to notice"
+	effect := "run REFRESH SECURITY if the queue manager is running"
 	if e.PrintsToTerminal() {
 		effect = "this applies to new logins within two seconds, and existing connections stay"
 	}
