@@ -62,7 +62,7 @@ func Create(name, password string, stash bool, fill func(*DB) error, moved func(
 
 // Open reads a database, or any key store that the queue manager can read.
 func Open(name, password string) (*DB, error) {
-	data, info, err := readFile(name)
+	data, info, err := readFile(currentFile(name))
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,10 +47,7 @@ func findTwins(name string, matches func(twins) bool) (twins, bool) {
 }
 
 // record is the file that identifies the suffixed name when the link does not: in a copy of the directory, or after the other is removed.
-func (t twins) record() string {
-	dir, base := filepath.Split(t.suffixed)
-	return dir + "." + base + ".link"
-}
+func (t twins) record() string { return keyfile.LinkRecordName(t.suffixed) }
 
 // recordOf returns nil if the database cannot be read.
 func recordOf(database string) []byte {
@@ -59,7 +55,7 @@ func recordOf(database string) []byte {
 	if err != nil {
 		return nil
 	}
-	return fmt.Appendf(nil, "qmgrd-link-1\n%x\n", sha256.Sum256(data))
+	return keyfile.LinkRecord(data)
 }
 
 // isRecorded reports whether a regular file has the content that both names last had.
@@ -84,6 +80,16 @@ func (t twins) isSymlink() bool {
 }
 
 func (t twins) isCopy() bool { return t.isRecorded(t.bare) && t.isRecorded(t.suffixed) }
+
+// isReplaced reports whether a script has replaced the database by its bare name, so that the other name is out of date.
+func (t twins) isReplaced() bool { return currentFile(t.suffixed) == t.bare }
+
+func currentFile(name string) string {
+	return keyfile.Current(name, func(name string) ([]byte, error) {
+		data, _, err := readFile(name)
+		return data, err
+	})
+}
 
 // isRemoved reports whether a script has removed the database by its bare name, and so has left the other.
 func (t twins) isRemoved() bool {
@@ -122,7 +128,7 @@ func (t twins) useHardLink() error {
 
 // writeDatabase replaces a database under each of its names. They change in one step, so a crash cannot leave one with old keys.
 func writeDatabase(name string, data []byte, like fs.FileInfo) error {
-	t, found := findTwins(name, func(t twins) bool { return t.isSymlink() || t.isHardLink() || t.isCopy() })
+	t, found := findTwins(name, func(t twins) bool { return t.isSymlink() || t.isHardLink() || t.isCopy() || t.isReplaced() })
 	if !found {
 		return writeFile(name, data, 0o600, like)
 	}
@@ -133,7 +139,7 @@ func writeDatabase(name string, data []byte, like fs.FileInfo) error {
 		_ = t.useHardLink() // without hard links, the database stays as it was created
 		return nil
 	}
-	if !t.isHardLink() { // of two copies, the queue manager relies on the group of the suffixed one
+	if !t.isHardLink() && !t.isReplaced() { // of two copies, the queue manager relies on the group of the suffixed one
 		if err := t.relink(os.Link, t.suffixed, t.bare); err != nil {
 			return fmt.Errorf("%s and %s are copies of one database, and cannot be linked; remove one of them: %w", t.bare, t.suffixed, err)
 		}

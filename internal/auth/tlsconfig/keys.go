@@ -389,7 +389,7 @@ func (k *Keys) readStore(r *keyring, name string) error {
 		return err
 	}
 	base, dir := filepath.Base(name), filepath.Dir(name)
-	if err := k.checkPrivate(name); err != nil && len(content.Keys) > 0 {
+	if err := k.checkPrivate(keyfile.Source(name)); err != nil && len(content.Keys) > 0 {
 		return err
 	}
 	r.addStore(strings.TrimSuffix(base, filepath.Ext(base)), content)

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 )
 
 // How the key repository on disk differs from the keys in use.
@@ -91,7 +93,7 @@ func (w *keyFiles) walk(dir string, depth int) {
 		case w.entries > maxKeyEntries:
 			return
 		case isCertificateFile(name), isPKCS12(name), slices.Contains(otherKeyExtensions, strings.ToLower(filepath.Ext(name))):
-			w.names = append(w.names, name)
+			w.names = append(w.names, keyfile.Source(name))
 		case depth > 1 && !e.Type().IsRegular():
 			if is, _ := isDir(name); is {
 				w.walk(name, depth-1)

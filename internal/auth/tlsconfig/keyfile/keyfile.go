@@ -11,7 +11,9 @@ import (
 )
 
 // Read returns the content of a key repository, unless it is too large.
-func Read(name string) ([]byte, error) {
+func Read(name string) ([]byte, error) { return readFile(Source(name)) }
+
+func readFile(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
