@@ -94,7 +94,8 @@ func holdPublications(ctx context.Context, m *qmgr.Manager) error {
 	if reply := executor.For(m).Execute(ctx, cmd, auth.System(m.Name())); reply.Failed() {
 		return fmt.Errorf("reason %d", reply.RC)
 	}
-	m.Log().Warn().Str(obs.FieldAMQ, "AMQ3213W").Msgf("after the forced switch, publications wait on %s until it has GET(ENABLED)", HeldPublications)
+	m.Log().Warn().Str(obs.FieldAMQ, "AMQ3213W").
+		Msgf("after the forced switch, publications wait on %s until it has GET(ENABLED)", HeldPublications)
 	return nil
 }
 

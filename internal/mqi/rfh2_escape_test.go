@@ -45,7 +45,8 @@ func TestFoldersForJMSChangesOnlyFolders(t *testing.T) {
 		}
 	}
 	topic := func(text string) []byte { return withFolders(t, MQFMT_STRING, nil, "<mqps><Top>"+text+"</Top></mqps>") }
-	if got, want := FoldersForJMS(rfh2MD(), topic("&#x1f69a;🚚&#x0003c;")), topic(surrogates.Split("🚚🚚&#x0003c;")); !bytes.Equal(got, want) {
+	got, want := FoldersForJMS(rfh2MD(), topic("&#x1f69a;🚚&#x0003c;")), topic(surrogates.Split("🚚🚚&#x0003c;"))
+	if !bytes.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if plain := message("a", "é"); !same(FoldersForJMS(rfh2MD(), plain), plain) {

@@ -40,10 +40,12 @@ func TestTopicsStoredInEitherEncodingAreFoundAndCleared(t *testing.T) {
 			n := startAt(t, "A", "A", testnet.EighthRelease)
 			long := "long/🚚" + strings.Repeat("x", 5000)
 			for _, p := range [][2]string{{asJava("java/🚚"), "java"}, {"utf/🚚", "utf"}, {asJava(long), "long"},
-				{"both/1🚚", "replaced"}, {asJava("both/1🚚"), "later java"}, {asJava("both/2🚚"), "replaced"}, {"both/2🚚", "later utf"}} {
+				{"both/1🚚", "replaced"}, {asJava("both/1🚚"), "later java"},
+				{asJava("both/2🚚"), "replaced"}, {"both/2🚚", "later utf"}} {
 				retain(t, n, p[0], p[1])
 			}
-			durable := mq.SubOptions{Name: "durable", Topic: asJava("live/🚚"), Selector: asJava("MQTopicString LIKE '%🚚'"), UserData: asJava("🚚")}
+			const selector = "MQTopicString LIKE '%🚚'"
+			durable := mq.SubOptions{Name: "durable", Topic: asJava("live/🚚"), Selector: asJava(selector), UserData: asJava("🚚")}
 			c, _ := subscribeDurably(t, n, durable)
 			c.Close()
 			retain(t, n, asJava("live/🚚"), "queued")
@@ -55,7 +57,7 @@ func TestTopicsStoredInEitherEncodingAreFoundAndCleared(t *testing.T) {
 
 			n.WaitFor("DISPLAY SUB('durable') ALL", "TOPICSTR(live/🚚)", "LIKE '%🚚'", "USERDATA(🚚)")
 			retain(t, n, "live/🚚", "new")
-			c, s := subscribeDurably(t, n, mq.SubOptions{Name: "durable", Topic: "live/🚚", Selector: "MQTopicString LIKE '%🚚'", UserData: "🚚"})
+			c, s := subscribeDurably(t, n, mq.SubOptions{Name: "durable", Topic: "live/🚚", Selector: selector, UserData: "🚚"})
 			next(t, s, "queued")
 			next(t, s, "new")
 			c.Close()
