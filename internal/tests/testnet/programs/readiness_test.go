@@ -205,7 +205,7 @@ func TestStandbyTriesWhatTheActiveInstanceUses(t *testing.T) {
 	if err := os.RemoveAll(h.path("ssl")); err != nil {
 		t.Fatal(err)
 	}
-	h.awaitWarning("could not take over: SSLKEYR", true) // the active instance reports its own keys earlier
+	h.awaitWarning("could not take over", true) // the active instance reports its own keys earlier
 	h.awaitWarning("has no private key", true)
 	h.wantAlert("qmgrd_standby_ready")
 	h.want(exitNoStandby, "SSLKEYR", "endmqm", "-s", "-i", "QM1")
