@@ -25,8 +25,9 @@ import (
 func UserCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "user", Short: "manage users and passwords",
 		Long: "user manages a queue manager's password file, which is used by AUTHINFO objects of type IDPWOS.\n" +
-			"A running queue manager applies a change to new logins within two seconds, or at once after REFRESH SECURITY.\n" +
-			"Existing connections stay. For a replicated queue manager, run user on the active instance."}
+			"A change applies to new logins within two seconds, and existing connections stay.\n" +
+			"Run REFRESH SECURITY to apply changes at once to a running queue manager. For a replicated queue manager,\n" +
+			"run user on the active instance."}
 	c.AddCommand(userAddCommand(e), userDeleteCommand(e), userListCommand(e))
 	return c
 }
@@ -34,10 +35,10 @@ func UserCommand(e *cli.Env) *cobra.Command {
 func userAddCommand(e *cli.Env) *cobra.Command {
 	var groups []string
 	c := &cobra.Command{Use: "add QM NAME", Short: "add a user, or change a user's password and groups", Args: cobra.ExactArgs(2),
-		Example: cli.Examples("qmgrd user add QM1 app --group apps <password"),
+		Example: cli.Examples("qmgrd user add QM1 app --group apps <password", "echo 'REFRESH SECURITY' | runmqsc QM1"),
 		Long: "add reads the password as one line of standard input, or prompts twice on a terminal. A member of group\n" +
-			auth.AdminGroup + " is an administrator. --group replaces the groups of an existing user, who otherwise keeps them.\n" +
-			"--group '' withdraws them all.",
+			auth.AdminGroup + " is an administrator. Without --group an existing user keeps its groups.\n" +
+			"With it they are replaced, and --group '' withdraws them all.",
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := cli.DataDir(c)
 			if err != nil {
@@ -45,7 +46,7 @@ func userAddCommand(e *cli.Env) *cobra.Command {
 			}
 			return userAdd(e, dir, args[0], args[1], groups, c.Flags().Changed("group"))
 		}}
-	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "a `group` of the user; repeat it for each, or give '' for none")
+	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "add the user to this `group`; may be repeated")
 	return c
 }
 
@@ -114,7 +115,7 @@ func newPassword(e *cli.Env, name string) (string, error) {
 
 func userDeleteCommand(e *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "delete QM NAME", Short: "remove a user", Args: cobra.ExactArgs(2),
-		Example: cli.Examples("qmgrd user delete QM1 app"),
+		Example: cli.Examples("qmgrd user delete QM1 app", "echo 'REFRESH SECURITY' | runmqsc QM1"),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := cli.DataDir(c)
 			if err != nil {
