@@ -288,8 +288,7 @@ var unitWorks = []unitWork{
 		},
 		work:      func(r *unitRig) { r.receive(r.app, 2, "") },
 		committed: "logged=t by QM2", backedOut: "retained=old", refused: "retained=old",
-		except: map[string]string{"group/commit": "", "both/commit": "", "both/retry": "", "XA/commit": "", "XA/retry": "",
-			"held/commit": "retained=old", "held/retry": "retained=old"}},
+		except: map[string]string{"held/commit": "retained=old", "held/retry": "retained=old"}},
 }
 
 // The same work has the same effects, whichever protocol commits it, backs it out or fails to write it.

@@ -291,6 +291,7 @@ func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 func (s *xaState) revealPrepared(w *preparedWork, u *uow) {
 	defer s.m.reveal(u)
 	s.m.subs.retain.Committed(u.retained)
+	s.m.subs.logReceivedClears(u.retained)
 	if w.recovered {
 		u.recovered = true
 		looksAgain(w.puts)
