@@ -45,8 +45,7 @@ func (m *Manager) needsGroup(u *uow) bool {
 	if m.opt.Sharing == nil {
 		return false
 	}
-	u.firing = u.fired
-	m.fire(u, u.fired)
+	u.putTriggers(m)
 	return m.hasShared(u)
 }
 

@@ -34,7 +34,7 @@ func (m *Manager) undo(u *uow, application string) {
 
 // refuse undoes a unit that the store has not taken, or not kept.
 func (m *Manager) refuse(u *uow) {
-	defer m.unfire(u, u.firing)
+	defer m.unfire(u, append(u.firing, u.fired...))
 	defer m.giveBack(u)
 	m.subs.retain.Failed(u.retained)
 }

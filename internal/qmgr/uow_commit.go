@@ -54,16 +54,32 @@ func (m *Manager) submit(u *uow) store.Ticket {
 			m.refuse(u)
 		}
 	}()
-	u.firing = append(u.fired, u.firing...)
-	m.fire(u, u.fired)
+	u.putTriggers(m)
 	u.tx.Await()
 	t := m.submitUnit(u)
 	handed = true
 	return t
 }
 
+// putTriggers adds the unit's trigger messages to its puts, so that they commit with it.
+func (u *uow) putTriggers(m *Manager) {
+	list := u.fired
+	u.fired, u.firing = nil, append(list, u.firing...)
+	m.fire(u, list)
+}
+
+// putRemainingTriggers puts the trigger messages that did not commit with the unit: those of prepared work, which must not show
+// before its outcome, and those of late copies, which the commit itself has added.
+func (u *uow) putRemainingTriggers(m *Manager) {
+	if list := u.fired; len(list) > 0 {
+		u.fired = nil
+		u.cause(func() { m.fireAlone(list) })
+	}
+}
+
 // deliver applies a durable unit to the retained publications and the queues.
 func (m *Manager) deliver(u *uow) {
+	defer u.putRemainingTriggers(m)
 	defer m.reveal(u)
 	m.subs.retain.Committed(u.retained)
 	m.subs.logReceivedClears(u.retained)

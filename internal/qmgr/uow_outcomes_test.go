@@ -258,7 +258,7 @@ var unitWorks = []unitWork{
 		},
 		committed: "FIRST=m EVERY=m DEPTH=m triggered=DEPTH,EVERY,FIRST NOTRIGGER=DEPTH",
 		backedOut: "triggered=DEPTH,FIRST NOTRIGGER=DEPTH", // as in IBM MQ
-		except:    map[string]string{"receipts/refused": "NOTRIGGER=DEPTH"}},
+	},
 	{name: "publication",
 		before:    func(r *unitRig) { r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(OUT)") },
 		work:      func(r *unitRig) { r.publish("news", 0) },
@@ -273,8 +273,8 @@ var unitWorks = []unitWork{
 			r.publish("new", mqi.MQPMO_RETAIN)
 			r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(DEPTH)")
 		},
-		committed: "DEPTH=new NOTRIGGER=DEPTH NUMMSGS=1 retained=new",
-		except:    map[string]string{"held/commit": "", "held/retry": "", "local/refused": "NOTRIGGER=DEPTH", "receipts/refused": "NOTRIGGER=DEPTH"}},
+		committed: "DEPTH=new triggered=DEPTH NOTRIGGER=DEPTH NUMMSGS=1 retained=new",
+		except:    map[string]string{"held/commit": "", "held/retry": ""}},
 	{name: "discard",
 		work: func(r *unitRig) {
 			r.put(r.app, "OUT", "m", syncPut)

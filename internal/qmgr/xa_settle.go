@@ -265,7 +265,7 @@ func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 		op := w.retained[i]
 		u.retained = append(u.retained, &op)
 	}
-	u.discards = w.discards
+	u.discards, u.fired = w.discards, w.fired
 	w.removeMessages(&u.tx, true)
 	u.tx.Apply(b.entries)
 	b.record(&u.tx, leave)
@@ -275,12 +275,13 @@ func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 	if err != nil {
 		s.m.subs.retain.Failed(u.retained)
 		s.m.giveBack(&uow{puts: u.puts[len(w.puts):]}) // copies for subscriptions that came after the prepare
+		s.m.unfire(u, u.fired[len(w.fired):])
 		s.release(b, branchPrepared)
 		return err
 	}
 	defer b.settled(s.m, leave) // it is durable: a panic behind this must not have it committed once more
 	s.revealPrepared(w, u)
-	s.m.fireAlone(w.fired)
+	u.putRemainingTriggers(s.m)
 	if w.recovered {
 		s.triggerRecovered(w.puts)
 	}
