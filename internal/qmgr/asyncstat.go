@@ -19,15 +19,15 @@ type lostPuts struct {
 	first error // why the first of them failed
 }
 
-// split gives what was lost before the first n and after.
-func (l lostPuts) split(n int) (before, after lostPuts) {
-	if n > 0 {
-		before = lostPuts{min(n, l.n), l.first}
+// cut keeps the first n, and returns the others. Only the first cause is known, so both parts have it.
+func (l *lostPuts) cut(n int) (after lostPuts) {
+	if l.n > n {
+		after = lostPuts{cutCount(&l.n, n), l.first}
 	}
-	if n < l.n {
-		after = lostPuts{l.n - n, l.first}
+	if l.n == 0 {
+		l.first = nil
 	}
-	return before, after
+	return after
 }
 
 // err is why the unit must not be committed; nil when it may.

@@ -26,14 +26,6 @@ func (u *uow) discardOne(reason discard.Reason, object string) {
 	u.discards = append(u.discards, discard.Event{Reason: reason, Count: 1, Object: object})
 }
 
-// recordDiscards accounts for the discards of a committed unit of work.
-func (m *Manager) recordDiscards(u *uow) {
-	for _, e := range u.discards {
-		m.Discarded(e)
-	}
-	u.discards = nil
-}
-
 // discarded records n messages that are gone from the queue. For a reason that is not logged, the caller may hold q.mu.
 func (q *Queue) discarded(reason discard.Reason, n int) {
 	q.m.Discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name})

@@ -67,7 +67,7 @@ func (subs *Subscriptions) removeCountedBodies(f *pubsub.Filter, limit *DiscardL
 		if err := limit.Check(len(part)); err != nil || len(part) == 0 {
 			return err
 		}
-		if err := subs.m.commit(&uow{retained: part}); err != nil {
+		if err := subs.m.commit(&uow{effects: effects{retained: part}}); err != nil {
 			return err
 		}
 		limit.Use(len(part))

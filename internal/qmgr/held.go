@@ -27,13 +27,13 @@ func (c *Conn) Hold(name string, state StateEntry) error {
 		c.m.withdraw(u)
 		return errSharedPrepare
 	}
-	next := &branch{born: u.born, since: c.m.opt.Clock.Now(), prepared: &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent,
-		discards: u.discards}}
+	next := &branch{born: u.born, since: c.m.opt.Clock.Now(), prepared: new(u.effects)}
+	next.prepared.retained = nil
 	tx := u.tx.TakePuts()
 	// Shrink lets a small record use the reserve of a full disk, so that a channel can drain the queue that filled it.
 	tx.Shrink(store.TableChannels, []byte(heldPrefix+name), next.encode(branchPrepared))
 	state.addTo(&tx)
-	err := c.m.replaceHeld(name, &tx, true, next)
+	err := c.m.replaceHeld(name, tx, true, next)
 	if err != nil {
 		c.m.withdraw(u)
 	}
@@ -46,53 +46,37 @@ func (m *Manager) ResolveHeld(name string, commit bool, state StateEntry) error 
 	var tx store.Tx
 	tx.Unset(store.TableChannels, []byte(heldPrefix+name))
 	state.addTo(&tx)
-	return m.replaceHeld(name, &tx, commit, nil)
+	return m.replaceHeld(name, tx, commit, nil)
 }
 
 // replaceHeld adds the outcome of the held unit to tx, writes it, and holds next, which may be nil, instead.
-func (m *Manager) replaceHeld(name string, tx *store.Tx, commit bool, next *branch) error {
-	w := &preparedWork{}
-	if b, ok := m.xa.held.Load(name); ok {
-		w = b.(*branch).prepared
+func (m *Manager) replaceHeld(name string, tx store.Tx, commit bool, next *branch) (err error) {
+	b := &branch{prepared: &effects{}}
+	if held, ok := m.xa.held.Load(name); ok {
+		b = held.(*branch)
 	}
-	w.removeMessages(tx, commit)
-	tx.Await()
-	err := m.opt.Store.Submit(tx).Wait(context.Background())
-	if m.noteStore(tx, err); err != nil {
+	u, how := b.resume(), unitCommitted
+	u.tx = tx
+	u.tx.Await()
+	if commit {
+		u.removeGets(&u.tx)
+		err = b.write(m, u)
+	} else { // no application has had the messages, so there is no backout to count
+		how = unitBackedOut
+		u.removePuts(&u.tx)
+		err = m.opt.Store.Submit(&u.tx).Wait(context.Background())
+		m.noteStore(&u.tx, err)
+	}
+	if err != nil {
 		return storeReason("hold", name, err)
 	}
-	if m.xa.held.Delete(name); next != nil {
+	if next != nil {
 		m.xa.held.Store(name, next)
+	} else {
+		m.xa.held.Delete(name)
 	}
-	u := &uow{puts: w.puts, gets: w.gets, sent: w.sent, fired: w.fired}
-	if !commit {
-		m.giveBack(u)
-		m.fireBackedOut(u)
-		return nil
-	}
-	m.xa.revealPrepared(w, u)
-	m.recordDiscards(&uow{discards: w.discards})
-	m.fireAlone(w.fired)
-	if w.recovered {
-		m.xa.triggerRecovered(w.puts)
-	}
+	u.settle(m, how)
 	return nil
-}
-
-// removeMessages removes from the store what the unit got if it commits, and otherwise what it put.
-func (w *preparedWork) removeMessages(tx *store.Tx, commit bool) {
-	if commit {
-		for _, g := range w.gets {
-			tx.Remove(g.q.qid, g.seq, g.pers)
-		}
-		return
-	}
-	for _, p := range w.puts {
-		p.q.under(func() {
-			e := p.q.msgs.At(p.slot)
-			tx.Remove(p.q.qid, e.Seq, e.Logged())
-		})
-	}
 }
 
 // loadHeld reads the held units and adds their messages to wanted.

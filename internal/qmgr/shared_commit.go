@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -105,7 +106,7 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 	}
 	if outcome != nil {
 		m.tracer.outcome(trace.Backout, nil, w.targets)
-		m.giveBack(&uow{gets: w.gets})
+		m.withdraw(&uow{effects: effects{gets: w.gets}})
 		return
 	}
 	w.tracePaths()
@@ -196,11 +197,10 @@ func (m *Manager) finishLocal(u *uow, b *branch, commit bool) error {
 	case b == nil && commit:
 		return m.commit(u)
 	case b == nil:
-		m.giveBack(u)
-		m.unfire(u, u.firing)
+		u.settle(m, unitWithdrawn)
 		return nil
 	case !commit:
-		defer m.unfire(u, u.firing)
+		defer u.cancelTriggers(m) // they were among the prepared puts
 		return m.xa.rollbackPrepared(b, 0)
 	}
 	err := m.xa.commitPrepared(b, 0)
@@ -230,7 +230,7 @@ func (m *Manager) retryLocal(b *branch, commit bool) {
 func (m *Manager) ResolveShared(committed []string) error {
 	for _, found := range m.xa.waiting() {
 		b, rc := m.xa.hold(found.xid, func(b *branch) bool {
-			return b.xid.Format == sharedXIDFormat && b.state == branchPrepared && b.prepared.recovered
+			return b.xid.Format == sharedXIDFormat && b.state == branchPrepared && b.recovered
 		}, func(*branch) XARet { return XAOK })
 		if rc != XAOK {
 			continue
@@ -266,4 +266,68 @@ func (r *xaReader) entries() (entries []store.Entry) {
 		entries = append(entries, store.Entry{Table: store.Table(r.uvarint()), Key: []byte(r.text()), Value: []byte(r.text())})
 	}
 	return entries
+}
+
+// receiptPrefix begins the keys in store.TableMeta of shared messages that were delivered here and may still be in the group.
+const receiptPrefix = "qsg-receipt/"
+
+// DeliverFirst lets the connection's unit of work commit without waiting for the group, which deletes its gets later.
+// It is for messages that only this member's SoleReader connection gets.
+func (c *Conn) DeliverFirst() {
+	if c.begin("deliver first", "") == nil {
+		defer c.verb.Unlock()
+		c.begun().deliverFirst = true
+	}
+}
+
+// KeepPrivate makes the commit of the connection's unit of work back it out if it has work on a shared queue.
+func (c *Conn) KeepPrivate() {
+	if c.begin("keep private", "") == nil {
+		defer c.verb.Unlock()
+		c.begun().private = true
+	}
+}
+
+// commitWithReceipts commits the local part of a unit together with a receipt for each shared get, if that is safe.
+func (m *Manager) commitWithReceipts(u *uow, w *sharedWork) (tried bool, err error) {
+	if !u.deliverFirst || len(w.unit.Puts) > 0 || m.DiskFull() || slices.ContainsFunc(w.gets, getRef.mayExpire) {
+		return false, nil
+	}
+	tried, err = m.sharing().Deliver(w.unit.Gets, func() error {
+		for _, g := range w.unit.Gets {
+			u.tx.Set(store.TableMeta, []byte(receiptPrefix+g.ID), []byte(g.Queue))
+		}
+		return m.commit(u)
+	})
+	if tried {
+		m.finishShared(w, err)
+	}
+	return tried, err
+}
+
+// mayExpire reports whether another member could report the message as expired after its delivery.
+func (g getRef) mayExpire() (may bool) {
+	g.q.under(func() {
+		e := g.q.msgs.At(g.slot)
+		may = e.Expire != 0 && e.WantsReport()
+	})
+	return may
+}
+
+// Receipts lists the shared messages that must not be delivered again.
+func (m *Manager) Receipts() (gets []backend.Get, err error) {
+	err = m.RangeState(store.TableMeta, []byte(receiptPrefix), func(key, queue []byte) error {
+		gets = append(gets, backend.Get{Ref: backend.Ref{Queue: string(queue), ID: string(key[len(receiptPrefix):])}})
+		return nil
+	})
+	return gets, err
+}
+
+// DropReceipts deletes the receipts of messages that the group no longer has.
+func (m *Manager) DropReceipts(refs []backend.Ref) {
+	var entries []StateEntry
+	for _, ref := range refs {
+		entries = append(entries, StateEntry{Table: store.TableMeta, Key: []byte(receiptPrefix + ref.ID)})
+	}
+	_ = m.SubmitState(entries...).Wait(context.Background()) // otherwise the next start does it
 }

@@ -86,7 +86,7 @@ func (c *Conn) LoadObserved(load func() error) error {
 
 // excludeLoads keeps LoadObserved from running while such a branch is completed.
 func (s *xaState) excludeLoads(b *branch) (done func()) {
-	if b.xid.Format != sharedXIDFormat || !b.prepared.recovered {
+	if b.xid.Format != sharedXIDFormat || !b.recovered {
 		return func() {}
 	}
 	s.loading.Lock()

@@ -7,24 +7,18 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
-	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// uow is a unit of work: the intents for the store, and the entries whose state changes when it ends. A verb outside
-// syncpoint uses one of its own.
+// uow is a unit of work: its intents for the store, and its effects in memory. An MQI call outside syncpoint uses one of its own.
 type uow struct {
-	tx   store.Tx
-	puts []putRef // in the order of tx.Put
-	gets []getRef
-	n    int // messages that count against MAXUMSGS
+	tx store.Tx
+	effects
+
 	born time.Time
 	num  uint64    // of a connection's, for operators
 	told time.Time // when the log last said that the unit goes on for long; under Conn.mu
@@ -33,15 +27,10 @@ type uow struct {
 	skipN  int
 	places map[*groupPos]groupPos // of handles in logical order, as they were before the unit
 
-	by      *Conn    // who collects the gets that the unit wakes
-	putter  *Conn    // whose ConnectOptions.WaitsFor applies to a streaming copy that is published; may be nil
-	lent    bool     // the body that it puts is the caller's again when it ends
-	quiet   bool     // the queue manager's own event messages: they cause no events
-	latched bool     // made while objects are latched: what it causes to queues waits in later
-	later   []func() // to be done, in order, when the latches are let go
-
-	fired  []*firing // trigger messages that are put when the unit ends
-	firing []*firing // those of them that submit has put
+	by     *Conn     // who collects the gets that the unit wakes
+	putter *Conn     // whose ConnectOptions.WaitsFor applies to a streaming copy that is published; may be nil
+	later  []func()  // to be done, in order, when the latches are let go
+	firing []*firing // the trigger messages that putTriggers has moved from fired to puts
 
 	heads buffers.Slab // shared by the heads if many is set
 
@@ -49,18 +38,9 @@ type uow struct {
 
 	only [1]batch // the result of batches, if it is one
 
-	retained []*retain.Change // retained publications that change with the unit
-	sent     []*pubsub.Sub    // subscriptions that get a message by it, for NUMMSGS
-
-	retainedBytes int64 // of the bodies in retained
-	topicBytes    int64 // estimated, of the topics that they add
-
 	own map[*Queue]*ownPuts // see uow_own.go
 
 	dry *DryRun // set if nothing is really put
-
-	lost     lostPuts
-	discards []discard.Event // recorded when the unit commits
 
 	summary              *unitSummary // nil unless a connection began the unit
 	notedPuts, notedGets int32        // entries that Conn.noteWork has seen
@@ -68,6 +48,9 @@ type uow struct {
 	stored               int32        // the first so many puts are in the store already; see storeEarly
 
 	// The flags are together to avoid padding: every put allocates a unit.
+	lent         bool // the body that it puts is the caller's again when it ends
+	quiet        bool // the queue manager's own event messages: they cause no events
+	latched      bool // made while objects are latched: what it causes to queues waits in later
 	cancelled    bool // it has got a message that it put
 	many         bool // heads share memory
 	deliverFirst bool // see Conn.DeliverFirst
@@ -76,29 +59,11 @@ type uow struct {
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 	storesLate   bool // storeEarly has given up
 	inBranch     bool // it is the work of an XA branch, or will join it
-	recovered    bool // it commits a branch that an earlier run prepared
+	prepared     bool // it ends prepared work, whose commit only the store may refuse
+	recovered    bool // an earlier run prepared that work
 
 	ended bool // committed, joined to another one or taken back
 	back  bool // given back
-}
-
-type putRef struct {
-	q    *Queue
-	slot uint32
-
-	cancelled bool         // the unit has got the message back
-	traced    *trace.Event // nil unless a trace was running or the message is sampled
-}
-
-type getRef struct {
-	q    *Queue
-	slot uint32
-	back int32 // backout count as got
-	seq  store.Seq
-	pers bool
-	head []byte // as got; for the backout count
-
-	traced *trace.Event // as in putRef
 }
 
 // cause does what the unit causes beside itself: changes of queues, for which they are latched. One who holds latches would
@@ -136,17 +101,9 @@ func (u *uow) put(q *Queue, slot uint32, seq store.Seq, r store.Rec) {
 func (u *uow) join(o *uow) {
 	o.ended = true
 	u.tx.Join(&o.tx)
-	u.n += o.n // trigger messages, and reports of arrival
-	u.puts = append(u.puts, o.puts...)
-	u.gets = append(u.gets, o.gets...)
+	u.effects.join(&o.effects)
 	u.cancelled = u.cancelled || o.cancelled
-	u.retained = append(u.retained, o.retained...)
-	u.retainedBytes += o.retainedBytes
-	u.topicBytes += o.topicBytes
-	u.sent = append(u.sent, o.sent...)
-	u.fired = append(u.fired, o.fired...)
 	u.later = append(u.later, o.later...)
-	u.discards = append(u.discards, o.discards...)
 }
 
 // grow makes room for n more puts, of many.
@@ -263,6 +220,54 @@ func (c *Conn) Backout(ctx context.Context) error {
 	return nil
 }
 
+// CommitTo commits what the unit of work did before a mark; the rest goes on as the unit of work. Errors are those of
+// Commit, and of the first part alone.
+func (c *Conn) CommitTo(_ context.Context, m Mark) error {
+	if err := c.begin("MQCMIT", c.m.opt.Name); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	u := c.endWork()
+	if u == nil {
+		return nil
+	}
+	if rest := u.split(m); rest != nil {
+		c.mu.Lock()
+		c.work = rest
+		c.mu.Unlock()
+	}
+	err := c.m.commitUnlessLost(u)
+	c.unitDone(statistics.Commit, err)
+	return commitError("MQCMIT", c.m.opt.Name, err)
+}
+
+// Mark is the end of the unit of work as it is now.
+func (c *Conn) Mark() Mark {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.work == nil {
+		return Mark{}
+	}
+	at := c.work.mark()
+	at.ops = c.work.tx.Len()
+	return at
+}
+
+// split moves what follows a mark to a new unit. It returns nil if nothing does.
+func (u *uow) split(at Mark) *uow {
+	after := u.cut(at)
+	if after.mark() == (Mark{}) && at.ops >= u.tx.Len() {
+		return nil
+	}
+	rest := &uow{tx: u.tx.Split(at.ops), effects: after, born: u.born, num: u.num, told: u.told, places: u.places, quiet: u.quiet,
+		summary: u.summary}
+	if u.skip > at.gets {
+		rest.skip, rest.skipN, u.skip, u.skipN = u.skip-at.gets, u.skipN, 0, 0
+	}
+	u.places = nil
+	return rest
+}
+
 // endWork takes the unit of work off the connection.
 func (c *Conn) endWork() *uow {
 	u := c.work
@@ -336,7 +341,7 @@ func (u *uow) splitSkipped() *uow {
 		return nil
 	}
 	i, end := u.skip-1, u.skip-1+u.skipN
-	kept := &uow{n: u.skipN, born: u.born, num: u.num, summary: u.summary}
+	kept := &uow{effects: effects{n: u.skipN}, born: u.born, num: u.num, summary: u.summary}
 	for _, g := range u.gets[i:end] {
 		kept.get(g)
 	}

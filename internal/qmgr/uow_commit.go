@@ -2,20 +2,27 @@ package qmgr
 
 import (
 	"context"
-	"errors"
-	"time"
 
-	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// The commit and deliver stages of a unit of work, which puts, gets and MQCMIT share.
+// How the outcome of a unit of work becomes durable. There are six protocols, and each ends in uow.settle:
+//
+//	local     one write to the store                                           here
+//	group     one commit of the queue-sharing group; nothing local is durable  shared_commit.go
+//	both      the local part is prepared, and the group's commit decides it    shared_commit.go
+//	receipts  one local write, which notes the shared gets for later removal   shared_commit.go
+//	XA        prepared, and decided by a transaction manager                   xa_settle.go
+//	held      prepared, and decided by a channel's partner                     held.go
+//
+// The three that prepare keep their effects in a branch, and share branch.resume and branch.write.
 
 // commit makes a unit durable and then visible. On failure it is undone without counting a backout.
 func (m *Manager) commit(u *uow) error {
 	durable, err := m.makeDurable(u)
 	if durable {
-		m.deliver(u)
+		u.settle(m, unitCommitted)
 	}
 	return err
 }
@@ -36,7 +43,7 @@ func (m *Manager) makeDurable(u *uow) (bool, error) {
 	}
 	err := t.Wait(context.Background()) // the unit ends whatever the caller's context does
 	if m.noteStore(&u.tx, err); err != nil {
-		m.refuse(u)
+		u.settle(m, unitRefused)
 	}
 	return err == nil, err
 }
@@ -45,13 +52,13 @@ func (m *Manager) makeDurable(u *uow) (bool, error) {
 func (m *Manager) submit(u *uow) store.Ticket {
 	u.ended = true
 	if u.empty() {
-		m.recordDiscards(u)
+		u.recordDiscards(m)
 		return nil
 	}
 	handed := false
 	defer func() {
 		if !handed { // a panic: nobody would end it
-			m.refuse(u)
+			u.settle(m, unitRefused)
 		}
 	}()
 	u.putTriggers(m)
@@ -68,96 +75,79 @@ func (u *uow) putTriggers(m *Manager) {
 	m.fire(u, list)
 }
 
-// putRemainingTriggers puts the trigger messages that did not commit with the unit: those of prepared work, which must not show
-// before its outcome, and those of late copies, which the commit itself has added.
-func (u *uow) putRemainingTriggers(m *Manager) {
-	if list := u.fired; len(list) > 0 {
-		u.fired = nil
-		u.cause(func() { m.fireAlone(list) })
-	}
-}
+// deliver completes a unit for which makeDurable has returned true.
+func (m *Manager) deliver(u *uow) { u.settle(m, unitCommitted) }
 
-// deliver applies a durable unit to the retained publications and the queues.
-func (m *Manager) deliver(u *uow) {
-	defer u.putRemainingTriggers(m)
-	defer m.reveal(u)
-	m.subs.retain.Committed(u.retained)
-	m.subs.logReceivedClears(u.retained)
-}
-
-// reveal lets everybody see a unit that is durable: its puts, and that what it got is gone. Where the puts lie nobody keeps: 16
-// bytes a message are too much for what they save.
-func (m *Manager) reveal(u *uow) {
-	if m.hasShared(u) {
-		m.commitLateCopies(u)
-	}
-	now := m.opt.Clock.Now()
-	if len(u.sent) > 0 {
-		countCopies(u.sent, now)
-		m.totals.delivered.Add(uint64(len(u.sent)))
-	}
-	m.recordDiscards(u)
-	m.tracer.outcome(trace.Commit, u.gets, u.puts)
-	m.notifyObservers(u)
-	var late store.Tx // what was put on a queue that has been deleted meanwhile
-	m.revealAll(u, u.batches(), now, &late)
-	if late.Len() > 0 {
-		m.removeLate(new(late)) // the copy keeps late on the stack in the usual case
-	}
-}
-
-// revealAll goes on when something panics: what is durable is not to stay hidden.
-func (m *Manager) revealAll(u *uow, list []batch, now time.Time, late *store.Tx) {
-	i := 0
-	defer func() {
-		if i < len(list) && list[i].again() {
-			m.revealAll(u, list[i:], now, late)
-		} else if i < len(list) {
-			m.revealAll(u, list[i+1:], now, late)
-		}
-	}()
-	for ; i < len(list); i++ {
-		if b := &list[i]; u.revealOn(b, now, late) {
-			u.cause(func() { m.recheck(b.q) })
+// undo backs a unit out: puts vanish, gets come back with their backout count raised. The count is durable before the
+// message can be got again.
+func (m *Manager) undo(u *uow, application string) {
+	defer u.settle(m, unitBackedOut)
+	m.releaseShared(u, true)
+	var tx store.Tx
+	for i := range u.gets {
+		g := &u.gets[i]
+		g.noteBackout(application)
+		if !g.shared() && !g.q.isDead() { // else giveBack removes it
+			g.countBackout(&tx)
 		}
 	}
-}
-
-// revealOn does it for one queue. late gets what was put on one that has been deleted; missed says that a trigger is to be looked
-// at again.
-func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
-	b.q.mu.Lock()
-	defer b.q.mu.Unlock()
-	b.q.wait.by = u.by
-	defer func() { b.q.wait.by = nil }()
-	for b.shown < len(b.puts) {
-		p := u.puts[b.puts[b.shown]]
-		b.shown++
-		e := b.q.msgs.At(p.slot)
-		if why, rejected := b.q.rejects(e.Seq); rejected || u.dropsPuts {
-			late.Remove(b.q.qid, e.Seq, e.Logged())
-			b.q.msgs.Drop(p.slot)
-			b.q.discarded(why, 1)
-			continue
-		}
-		b.q.show(p.slot, now)
-	}
-	for b.removed < len(b.gets) {
-		g := &u.gets[b.gets[b.removed]]
-		b.removed++
-		b.q.remove(g.slot)
-	}
-	return len(b.puts) > 0 && b.q.watch.missed
-}
-
-// removeLate takes away what was put on a queue that is no more, or would have come back to it. Until that is durable a start finds
-// the messages without a queue, and drops them.
-func (m *Manager) removeLate(tx *store.Tx) {
 	if tx.Len() == 0 {
 		return
 	}
-	if err := m.opt.Store.Submit(tx).Wait(context.Background()); err != nil && !errors.Is(err, store.ErrClosed) {
-		m.opt.Log.Warn().Err(err).
-			Msg("messages on a deleted queue could not be removed; the next start removes them")
+	if err := m.opt.Store.Submit(&tx).Wait(context.Background()); err != nil {
+		m.opt.Log.Error().Err(err).Msg("backout counts could not be written")
+	}
+}
+
+func (g *getRef) countBackout(tx *store.Tx) {
+	tx.SetHead(g.q.qid, g.seq, msghead.WithBackout(g.head, g.back+1), g.pers)
+}
+
+// withdraw takes back what a failed call has done, and the trigger messages that it would have caused.
+func (m *Manager) withdraw(u *uow) {
+	u.ended = true
+	u.settle(m, unitWithdrawn)
+}
+
+// leftover is deferred by a caller that creates its own unit. It withdraws the unit if a panic or an error has kept it from being
+// committed, joined to another one or taken back.
+func (m *Manager) leftover(u *uow) {
+	if !u.ended && (len(u.puts) > 0 || len(u.gets) > 0 || len(u.fired) > 0) {
+		m.withdraw(u)
+	}
+}
+
+// resume returns a unit that ends the branch's prepared work.
+func (b *branch) resume() *uow {
+	return &uow{effects: b.prepared.clone(), prepared: true, recovered: b.recovered}
+}
+
+// write submits u, which resume has returned and whose tx commits the branch. On error it takes back only what this attempt
+// has added, so the work stays prepared and the commit can be repeated. Otherwise the caller must settle u.
+func (b *branch) write(m *Manager, u *uow) error {
+	err := m.submitUnit(u).Wait(context.Background())
+	m.noteStore(&u.tx, err)
+	if err != nil {
+		attempt := &uow{effects: u.cut(b.prepared.mark())} // copies for subscriptions that came after the prepare
+		attempt.retained = u.retained
+		attempt.settle(m, unitRefused)
+	}
+	return err
+}
+
+// removeGets adds the commit of prepared work to tx. Its puts are in the store already.
+func (e *effects) removeGets(tx *store.Tx) {
+	for _, g := range e.gets {
+		tx.Remove(g.q.qid, g.seq, g.pers)
+	}
+}
+
+// removePuts adds the backout of prepared work to tx.
+func (e *effects) removePuts(tx *store.Tx) {
+	for _, p := range e.puts {
+		p.q.under(func() {
+			entry := p.q.msgs.At(p.slot)
+			tx.Remove(p.q.qid, entry.Seq, entry.Logged())
+		})
 	}
 }

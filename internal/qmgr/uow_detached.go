@@ -119,7 +119,7 @@ func (c *Conn) Attach(d *Detached) error {
 	if c.work == nil || d.owner == c && c.work.n == 0 && c.work.empty() { // a failed call can leave an empty unit
 		c.work = d.unit
 	} else {
-		c.work.joinDetached(d)
+		c.work.join(d.unit)
 	}
 	return nil
 }
@@ -135,11 +135,6 @@ func (d *Detached) take() bool {
 		c.detached.counted.Add(-int64(d.counted))
 	}
 	return open
-}
-
-func (u *uow) joinDetached(d *Detached) {
-	u.join(d.unit)
-	u.lost = lostPuts{u.lost.n + d.unit.lost.n, cmp.Or(u.lost.first, d.unit.lost.first)}
 }
 
 // CommitDetached commits units atomically, with one sync. Its errors are those of Commit.
@@ -203,7 +198,7 @@ func mergeDetached(units []*Detached) *uow {
 	all := &uow{}
 	for _, d := range units {
 		if d.take() { // the caller may name a unit twice
-			all.joinDetached(d)
+			all.join(d.unit)
 		}
 	}
 	return all

@@ -8,10 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -85,33 +82,23 @@ const (
 // branch is a transaction branch: one unit of work. Its fields are under xaState.mu; work is its connection's while it is active,
 // and belongs to whoever has made it busy while it is settled.
 type branch struct {
-	xid      XID
-	num      uint64 // transaction number, for operators
-	state    branchState
-	busy     bool // being prepared or settled
-	failed   bool // it can only be rolled back
-	conn     *Conn
-	work     *uow
-	born     time.Time
-	prepared *preparedWork
-	entries  []store.Entry // table changes of a unit that the queue-sharing group decides
-	watch    branchWatch
+	xid       XID
+	num       uint64 // transaction number, for operators
+	state     branchState
+	busy      bool // being prepared or settled
+	failed    bool // it can only be rolled back
+	recovered bool // an earlier run prepared it, so prepared has only what xa_record.go stores
+	conn      *Conn
+	work      *uow
+	born      time.Time
+	prepared  *effects      // its puts are in the store, hidden
+	entries   []store.Entry // table changes of a unit that the queue-sharing group decides
+	watch     branchWatch
 
 	connID mqi.ID // who worked on it, also after a restart
 	user   string // whose it is: who began it
 	appl   string
 	since  time.Time // when it was prepared
-}
-
-// preparedWork is what a prepared branch will do when it is committed. Its puts are in the store, hidden.
-type preparedWork struct {
-	discards  []discard.Event // not stored
-	puts      []putRef
-	gets      []getRef
-	retained  []retain.Change
-	fired     []*firing
-	sent      []*pubsub.Sub
-	recovered bool // by a restart: what it would have triggered is not known any more
 }
 
 // xaState is the transaction branches of a queue manager.

@@ -106,7 +106,7 @@ func (s *xaState) resolve(b *branch, action, user string) error {
 		}); rc != XAOK {
 			return refuse("it is not prepared, or its transaction manager is resolving it")
 		}
-		s.settle(b, func() XARet {
+		s.whileHeld(b, func() XARet {
 			if action == ResolveCommit {
 				err = s.commitPrepared(b, branchCommitted)
 			} else {

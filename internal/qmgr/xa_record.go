@@ -62,8 +62,7 @@ func (b *branch) encode(state branchState) []byte {
 		v = appendRef(v, w.gets[i].q.qid, w.gets[i].seq)
 	}
 	v = binary.AppendUvarint(v, uint64(len(w.retained)))
-	for i := range w.retained {
-		op := &w.retained[i]
+	for _, op := range w.retained {
 		kind := byte(0)
 		if op.Head != nil {
 			kind |= 1
@@ -148,13 +147,13 @@ func (r *xaReader) refs() (out []msgRef) {
 	return out
 }
 
-func (r *xaReader) retained() (out []retain.Change) {
+func (r *xaReader) retained() (out []*retain.Change) {
 	for n := r.uvarint(); n > 0 && !r.bad; n-- {
 		var kind byte
 		if k := r.take(1); len(k) == 1 {
 			kind = k[0]
 		}
-		op := retain.Change{Persistent: kind&2 != 0, Topic: surrogates.Join(r.text())}
+		op := &retain.Change{Persistent: kind&2 != 0, Topic: surrogates.Join(r.text())}
 		if kind&4 != 0 {
 			p := &publication{topic: op.Topic, useDLQ: kind&8 != 0}
 			op.Serial, op.Recovered, op.Publication = r.uvarint(), true, p
@@ -194,7 +193,7 @@ func decodeBranch(k, v []byte) (b *branch, puts, gets []msgRef, err error) {
 		b.entries = r.entries()
 	}
 	if b.state == branchPrepared {
-		b.prepared = &preparedWork{retained: retained, recovered: true}
+		b.prepared, b.recovered = &effects{retained: retained}, true
 	} else if len(puts)+len(gets) > 0 {
 		return nil, nil, nil, errXARecord
 	}
@@ -210,8 +209,7 @@ func (s *xaState) revive(b *branch) error {
 	if b.prepared == nil {
 		return nil
 	}
-	for i := range b.prepared.retained {
-		op := &b.prepared.retained[i]
+	for _, op := range b.prepared.retained {
 		p := publicationOf(op)
 		if p == nil {
 			continue
@@ -272,7 +270,7 @@ func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 	}
 	if !a.got {
 		q.msgs.Uncommit(slot)
-		w.puts = append(w.puts, putRef{q: q, slot: slot})
+		w.puts = append(w.puts, putRef{q: q, slot: slot, recovered: true})
 		return
 	}
 	q.msgs.Take(slot, 0)

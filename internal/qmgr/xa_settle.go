@@ -5,8 +5,6 @@ import (
 	"errors"
 	"sort"
 
-	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -57,9 +55,9 @@ func (s *xaState) releaseLocked(b *branch, state branchState) {
 	}
 }
 
-// settle runs fn, which releases the branch that is held. If it panics instead, the branch is as before: its connection's end undoes it
+// whileHeld runs fn, which releases the branch that is held. If it panics instead, the branch is as before: its connection's end undoes it
 // unless it is prepared.
-func (s *xaState) settle(b *branch, fn func() XARet) XARet {
+func (s *xaState) whileHeld(b *branch, fn func() XARet) XARet {
 	over := false
 	defer func() {
 		if !over {
@@ -106,7 +104,7 @@ func (c *Conn) XAPrepare(_ context.Context, x XID) XARet {
 	if rc != XAOK {
 		return rc
 	}
-	return m.xa.settle(b, func() XARet { return c.prepareHeld(b) })
+	return m.xa.whileHeld(b, func() XARet { return c.prepareHeld(b) })
 }
 
 func (c *Conn) prepareHeld(b *branch) XARet {
@@ -126,14 +124,13 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		return XARBRollback
 	case u == nil || u.empty():
 		if u != nil {
-			m.recordDiscards(u)
+			u.recordDiscards(m)
 		}
 		m.xa.release(b, 0)
 		return XAReadOnly
 	}
 	if err := m.xa.prepare(b); err != nil {
-		m.giveBack(u)
-		m.unfire(u, u.fired)
+		m.withdraw(u)
 		b.forgetPlaces(c)
 		m.xa.release(b, 0)
 		c.unitDone(statistics.Commit, err)
@@ -149,10 +146,7 @@ func (s *xaState) prepare(b *branch) error {
 	if s.m.hasShared(u) {
 		return errSharedPrepare
 	}
-	w := &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent, discards: u.discards}
-	for _, op := range u.retained {
-		w.retained = append(w.retained, *op)
-	}
+	w := new(u.clone())
 	now := s.m.opt.Clock.Now()
 	s.mu.Lock() // for those who look on (DISPLAY CONN)
 	b.since, b.prepared = now, w
@@ -162,10 +156,7 @@ func (s *xaState) prepare(b *branch) error {
 	t := s.m.opt.Store.Submit(&tx)
 	err := t.Wait(context.Background())
 	s.m.noteStore(&tx, err)
-	if err != nil {
-		return err
-	}
-	return nil
+	return err
 }
 
 // lostOr is what a verb answers when the store failed: with the manager itself gone nobody knows, else it is rc.
@@ -222,7 +213,7 @@ func (c *Conn) XACommit(_ context.Context, x XID, flags int32) XARet {
 	if rc != XAOK {
 		return rc
 	}
-	return c.m.xa.settle(b, func() XARet {
+	return c.m.xa.whileHeld(b, func() XARet {
 		if once {
 			return c.commitOnce(b)
 		}
@@ -259,50 +250,23 @@ func (c *Conn) commitOnce(b *branch) XARet {
 // commitPrepared commits a branch that is held. With leave its outcome is kept until somebody forgets it.
 func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 	defer s.excludeLoads(b)()
-	w := b.prepared
-	u := &uow{puts: w.puts[:len(w.puts):len(w.puts)], gets: w.gets, sent: w.sent, inBranch: b.xid.Format != sharedXIDFormat}
-	for i := range w.retained {
-		op := w.retained[i]
-		u.retained = append(u.retained, &op)
-	}
-	u.discards, u.fired = w.discards, w.fired
-	w.removeMessages(&u.tx, true)
+	u := b.resume()
+	u.inBranch = b.xid.Format != sharedXIDFormat
+	u.removeGets(&u.tx)
 	u.tx.Apply(b.entries)
 	b.record(&u.tx, leave)
-	t := s.m.submitUnit(u)
-	err := t.Wait(context.Background())
-	s.m.noteStore(&u.tx, err)
-	if err != nil {
-		s.m.subs.retain.Failed(u.retained)
-		s.m.giveBack(&uow{puts: u.puts[len(w.puts):]}) // copies for subscriptions that came after the prepare
-		s.m.unfire(u, u.fired[len(w.fired):])
+	if err := b.write(s.m, u); err != nil {
 		s.release(b, branchPrepared)
 		return err
 	}
 	defer b.settled(s.m, leave) // it is durable: a panic behind this must not have it committed once more
-	s.revealPrepared(w, u)
-	u.putRemainingTriggers(s.m)
-	if w.recovered {
-		s.triggerRecovered(w.puts)
-	}
+	u.settle(s.m, unitCommitted)
 	return nil
-}
-
-// revealPrepared shows what a committed branch has put, and takes away what it has got.
-func (s *xaState) revealPrepared(w *preparedWork, u *uow) {
-	defer s.m.reveal(u)
-	s.m.subs.retain.Committed(u.retained)
-	s.m.subs.logReceivedClears(u.retained)
-	if w.recovered {
-		u.recovered = true
-		looksAgain(w.puts)
-	}
 }
 
 // rollbackPrepared rolls a branch back that is held.
 func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
 	defer s.excludeLoads(b)()
-	w := b.prepared
 	err := s.m.opt.Store.Submit(b.undoTx(leave, true)).Wait(context.Background())
 	if errors.Is(err, store.ErrFull) { // the backout counts take room, the rest gives it back
 		err = s.m.opt.Store.Submit(b.undoTx(leave, false)).Wait(context.Background())
@@ -312,12 +276,7 @@ func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
 		s.release(b, branchPrepared)
 		return err
 	}
-	u := &uow{puts: w.puts, gets: w.gets, fired: w.fired}
-	if w.recovered {
-		s.notifyRestored(w.gets)
-	}
-	s.m.giveBack(u)
-	s.m.fireBackedOut(u)
+	b.resume().settle(s.m, unitBackedOut)
 	b.settled(s.m, leave)
 	return nil
 }
@@ -325,14 +284,14 @@ func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
 // undoTx takes the branch's puts and record away, and raises the backout counts of its gets.
 func (b *branch) undoTx(leave branchState, count bool) *store.Tx {
 	tx := &store.Tx{}
-	b.prepared.removeMessages(tx, false)
+	b.prepared.removePuts(tx)
 	for i := range b.prepared.gets {
 		g := &b.prepared.gets[i]
 		switch {
 		case g.q.isDead():
 			tx.Remove(g.q.qid, g.seq, g.pers)
 		case count:
-			tx.SetHead(g.q.qid, g.seq, msghead.WithBackout(g.head, g.back+1), g.pers)
+			g.countBackout(tx)
 		}
 	}
 	b.record(tx, leave)
@@ -357,27 +316,6 @@ func (b *branch) settled(m *Manager, leave branchState) {
 	m.xa.releaseLocked(b, leave)
 }
 
-// looksAgain has the queues of messages that a restart found prepared looked at again when the messages are seen: whether they
-// triggered is not known any more.
-func looksAgain(puts []putRef) {
-	for _, p := range puts {
-		p.q.mu.Lock()
-		p.q.watch.missed = true
-		p.q.mu.Unlock()
-	}
-}
-
-// triggerRecovered makes the trigger messages that each of such messages is for.
-func (s *xaState) triggerRecovered(puts []putRef) {
-	u := &uow{}
-	for _, p := range puts {
-		if p.q.cfg.Load().watch.trigger == mqi.MQTT_EVERY {
-			s.m.trigger(u, p.q, true)
-		}
-	}
-	s.m.fireAlone(u.fired)
-}
-
 // XARollback is xa_rollback, of a branch that has been ended or prepared.
 func (c *Conn) XARollback(_ context.Context, x XID) XARet {
 	if rc := c.xaBegin(true); rc != XAOK {
@@ -396,7 +334,7 @@ func (c *Conn) XARollback(_ context.Context, x XID) XARet {
 	if rc != XAOK {
 		return rc
 	}
-	return c.m.xa.settle(b, func() XARet { return c.rollbackHeld(b) })
+	return c.m.xa.whileHeld(b, func() XARet { return c.rollbackHeld(b) })
 }
 
 func (c *Conn) rollbackHeld(b *branch) XARet {
@@ -436,7 +374,7 @@ func (s *xaState) forgetBranch(x XID, sees func(b *branch) bool) XARet {
 	if rc != XAOK {
 		return rc
 	}
-	return s.settle(b, func() XARet {
+	return s.whileHeld(b, func() XARet {
 		var tx store.Tx
 		b.record(&tx, 0)
 		if err := s.m.opt.Store.Submit(&tx).Wait(context.Background()); err != nil {

@@ -414,7 +414,8 @@ func TestXARetained(t *testing.T) {
 // Records that are not readable keep the queue manager from starting: to lose one would break a promise.
 func TestXARecord(t *testing.T) {
 	b := &branch{xid: xid("1"), num: 3, born: testTime, since: testTime, user: "u", appl: "a",
-		prepared: &preparedWork{retained: []retain.Change{{Topic: "t", Head: []byte("h"), Body: []byte("b"), Persistent: true, Expires: 5}, {Topic: "gone"}}}}
+		prepared: &effects{retained: []*retain.Change{
+			{Topic: "t", Head: []byte("h"), Body: []byte("b"), Persistent: true, Expires: 5}, {Topic: "gone"}}}}
 	v := b.encode(branchPrepared)
 	back, puts, gets, err := decodeBranch(b.xid.key(), v)
 	if err != nil || len(puts)+len(gets) != 0 || back.xid != b.xid || back.num != 3 || back.user != "u" || back.appl != "a" ||
@@ -436,7 +437,7 @@ func TestXARecord(t *testing.T) {
 
 // FuzzXARecord: whatever is in a record, reading it ends without harm.
 func FuzzXARecord(f *testing.F) {
-	b := &branch{xid: xid("1"), num: 3, born: testTime, since: testTime, prepared: &preparedWork{retained: []retain.Change{{Topic: "t"}}}}
+	b := &branch{xid: xid("1"), num: 3, born: testTime, since: testTime, prepared: &effects{retained: []*retain.Change{{Topic: "t"}}}}
 	f.Add(b.xid.key(), b.encode(branchPrepared))
 	f.Add(b.xid.key(), b.encode(branchCommitted))
 	f.Fuzz(func(_ *testing.T, k, v []byte) { _, _, _, _ = decodeBranch(k, v) })
