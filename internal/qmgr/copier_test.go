@@ -1,0 +1,178 @@
+package qmgr
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// refusedCopies says what becomes of a copy that its queue refuses. A row is a delivery rule, a kind of subscription and USEDLQ, and
+// a column is an occasion for a copy. Each cell holds for a full, a disabled and a deleted queue.
+//
+// A number is the reason code of the call, after which nothing has happened. A "dropped" copy is not counted as a discard.
+const refusedCopies = `
+subscription            live    gathered late    retained system
+ALL/durable/NO          2502    2502     discard 2526     dropped
+ALL/durable/YES         dead    dead     dead    dead     dropped
+ALL/nondurable/NO       2502    2502     discard 2526     dropped
+ALL/nondurable/YES      dead    dead     dead    dead     dropped
+ALL/session/NO          2502    2502     discard discard  dropped
+ALL/session/YES         dead    dead     dead    discard  dropped
+ALLDUR/durable/NO       2502    2502     discard 2526     dropped
+ALLDUR/durable/YES      dead    dead     dead    dead     dropped
+ALLDUR/nondurable/NO    discard discard  discard 2526     dropped
+ALLDUR/nondurable/YES   dead    dead     dead    dead     dropped
+ALLDUR/session/NO       discard discard  discard discard  dropped
+ALLDUR/session/YES      dead    dead     dead    discard  dropped
+ALLAVAIL/durable/NO     discard discard  discard 2526     dropped
+ALLAVAIL/durable/YES    dead    dead     dead    dead     dropped
+ALLAVAIL/nondurable/NO  discard discard  discard 2526     dropped
+ALLAVAIL/nondurable/YES dead    dead     dead    dead     dropped
+ALLAVAIL/session/NO     discard discard  discard discard  dropped
+ALLAVAIL/session/YES    dead    dead     dead    discard  dropped
+`
+
+// copyRig has one subscription of some kind.
+type copyRig struct {
+	*psRig
+	kind       string
+	persistent bool
+	queue      string
+	handle     Handle // of the queue
+	subscriber *TopicClient
+	obstruct   func(*copyRig)
+}
+
+func (r *copyRig) persistence(md *mqi.MD) {
+	if md.Persistence = mqi.MQPER_NOT_PERSISTENT; r.persistent {
+		md.Persistence = mqi.MQPER_PERSISTENT
+	}
+}
+
+// session connects as an MQTT client does, and creates its queue.
+func (r *psRig) session() (*TopicClient, string, Handle) {
+	r.t.Helper()
+	c, err := r.m.subs.ConnectTopicClient(bg, admin, ConnectOptions{ApplName: "device"})
+	wantRC(r.t, err, 0)
+	box := Inbox{Durable: true, Shared: true}
+	h, err := c.OpenInbox(bg, &box)
+	wantRC(r.t, err, 0)
+	return c, box.Name, h
+}
+
+// subscribe creates the subscription, and then has its queue refuse messages.
+func (r *copyRig) subscribe(topic string, options int32) (hsub Handle) {
+	var err error
+	if r.kind == "session" {
+		r.subscriber, r.queue, r.handle = r.session()
+		hsub, err = r.subscriber.SubscribeInbox(bg, InboxSub{Name: "S", Filter: topic, Inbox: r.queue, Durable: true, Retained: true})
+	} else {
+		r.ok("DEFINE QLOCAL(Q)")
+		if r.kind == "durable" {
+			options |= mqi.MQSO_DURABLE
+		}
+		r.queue, r.handle = "Q", openFor(r.t, r.c, "Q", mqi.MQOO_OUTPUT)
+		_, hsub, err = r.c.Subscribe(bg, subSD(topic, mqi.MQSO_CREATE|options, named("S")), r.handle)
+	}
+	wantRC(r.t, err, 0)
+	r.obstruct(r)
+	return hsub
+}
+
+var obstructions = map[string]func(*copyRig){
+	"full":     func(r *copyRig) { r.ok("ALTER QLOCAL(" + r.queue + ") MAXDEPTH(0)") },
+	"disabled": func(r *copyRig) { r.ok("ALTER QLOCAL(" + r.queue + ") PUT(DISABLED)") },
+	"deleted": func(r *copyRig) { // DELETE QLOCAL refuses a queue that is open
+		wantRC(r.t, r.m.dropDynamic(bg, r.m.Lookup(ClassQueue, r.queue).Queue), 0)
+	},
+}
+
+var copyOccasions = map[string]func(r *copyRig) error{
+	"live": func(r *copyRig) error {
+		r.subscribe("t", 0)
+		return tryPub(r.c, "t", "x", 0, r.persistence)
+	},
+	"gathered": func(r *copyRig) error { // as it can be: otherwise the copies are made at once
+		r.subscribe("t", 0)
+		md, pmo := mqi.DefaultMD(), putOptions(mqi.MQPMO_ASYNC_RESPONSE)
+		r.persistence(&md)
+		h := r.openTopic(r.c, "t")
+		r.c.Gather()
+		err := r.c.PutBy(bg, r, h, &md, &pmo, []byte("x"), false)
+		wantRC(r.t, r.c.Deliver(r), 0)
+		return err
+	},
+	"late": func(r *copyRig) error {
+		publisher := r.connect("publisher")
+		wantRC(r.t, tryPub(publisher, "t", "x", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, r.persistence), 0)
+		r.subscribe("t", 0)
+		return publisher.Commit(bg)
+	},
+	"retained": func(r *copyRig) error {
+		hsub := r.subscribe("t", mqi.MQSO_PUBLICATIONS_ON_REQUEST)
+		if r.kind != "session" {
+			r.pub("t", "x", mqi.MQPMO_RETAIN, r.persistence)
+			return r.c.SubRequest(bg, hsub, mqi.MQSR_ACTION_PUBLICATION, &mqi.SRO{Version: 1})
+		}
+		entry := r.m.Lookup(ClassSub, "S").sub.Load()
+		cfg := *cfgOf(entry)
+		cfg.reqOnly = true // so that the put makes no copy
+		entry.Owner.(*subState).cfg.Store(&cfg)
+		r.pub("t", "x", mqi.MQPMO_RETAIN, r.persistence)
+		u := &uow{}
+		if _, rc := r.m.subs.sendRetained(u, entry, r.m.subs.retain.Last()); rc != 0 {
+			return mqi.E("MQSUB", "t", rc)
+		}
+		return r.m.commit(u)
+	},
+	"system": func(r *copyRig) error {
+		const topic = "$SYS/MQ/INFO/QMGR/QM1/Monitor/CPU/SystemSummary"
+		r.subscribe(topic, 0)
+		return r.m.PublishSystem(SystemPublication{Topic: topic, Body: []byte("x")})
+	},
+}
+
+// fate says what has become of the one copy.
+func (r *copyRig) fate(err error) string {
+	ledger := r.m.Discards()
+	dead, counted := r.curDepth("DLQ"), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
+	discards := ledger.Count(discard.SubscriberUnavailable)
+	if r.kind == "session" {
+		discards = ledger.Count(discard.SessionFull)
+	}
+	switch state := fmt.Sprint(dead, " dead letters, ", discards, " discards, NUMMSGS ", counted); {
+	case state == "0 dead letters, 0 discards, NUMMSGS 0" && err != nil:
+		return fmt.Sprint(int(rcOf(err)))
+	case err != nil:
+		return state + " after " + err.Error()
+	case state == "0 dead letters, 0 discards, NUMMSGS 0":
+		return "dropped"
+	case state == "0 dead letters, 1 discards, NUMMSGS 0":
+		return "discard"
+	case state == "1 dead letters, 0 discards, NUMMSGS 1":
+		return "dead"
+	default:
+		return state
+	}
+}
+
+func TestRefusedCopies(t *testing.T) {
+	tableCells(t, refusedCopies, 3*3*2, len(copyOccasions), func(t *testing.T, row, occasion, want string) {
+		parts := strings.Split(row, "/")
+		rule, kind, useDLQ := parts[0], parts[1], parts[2]
+		for name, obstruct := range obstructions {
+			for _, persistent := range []bool{false, true} {
+				r := &copyRig{psRig: newPSRig(t), kind: kind, persistent: persistent, obstruct: obstruct}
+				r.ok("DEFINE QLOCAL(DLQ)")
+				r.ok("ALTER QMGR DEADQ(DLQ)")
+				r.ok(fmt.Sprintf("ALTER TOPIC(SYSTEM.BASE.TOPIC) PMSGDLV(%s) NPMSGDLV(%[1]s) USEDLQ(%s)", rule, useDLQ))
+				if got := r.fate(copyOccasions[occasion](r)); got != want {
+					t.Errorf("%s queue, persistent %t: got %s, want %s", name, persistent, got, want)
+				}
+			}
+		}
+	})
+}
