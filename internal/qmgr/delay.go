@@ -70,24 +70,23 @@ func (p *putting) stageDelayed() mqi.RC {
 	} else {
 		d.Queue, d.QMgr = p.to.res.laterAddress()
 	}
-	q, staged := o.Queue, *p.head
+	t, staged := target{q: o.Queue}, *p.head
 	body := m.propsToData(&staged, p.body)
-	if len(body) > q.cfg.Load().maxMsgL { // our header does not count
-		return mqi.MQRC_MSG_TOO_BIG_FOR_Q
+	if rc := t.admit(fromStaging, &staged, len(body), nil); rc != 0 { // our header does not count
+		return rc
 	}
-	d.Format = staged.MD.Format
-	staged.MD.Format, staged.Deliver = delaymsg.Format, 0
+	d.Format, staged.MD.Format = staged.MD.Format, delaymsg.Format
 	staged.MD.Report &= mqi.MQRO_EXPIRATION_WITH_FULL_DATA | mqi.MQRO_PASS_MSG_ID | mqi.MQRO_PASS_CORREL_ID |
 		mqi.MQRO_PASS_DISCARD_AND_EXPIRY
 	if rc := p.count(1); rc != 0 {
 		return rc
 	}
 	p.unit = &uow{}
-	if rc := m.enqueueAlone(p.unit, q, &staged, append(d.Append(nil), body...), p.c.num); rc != 0 {
+	if rc := t.place(p.unit, fromStaging, &staged, append(d.Append(nil), body...), p.c.num); rc != 0 {
 		return rc
 	}
 	slot := p.unit.puts[0].slot
-	m.delay.add(delayed{due: p.due, slot: slot, seq: q.seqAt(slot)})
+	m.delay.add(delayed{due: p.due, slot: slot, seq: t.q.seqAt(slot)})
 	return 0
 }
 

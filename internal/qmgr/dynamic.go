@@ -58,17 +58,6 @@ func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Obj
 	return nil
 }
 
-// refusesPersistent reports whether the message is persistent and the queue is a temporary one that cannot take it. JMS
-// replies are persistent by default, and between AMQP and MQ neither end can tell that a reply queue is temporary. So the
-// queue takes the message, without logging it, if an AMQP client created the queue or sent the message.
-func (q *Queue) refusesPersistent(md *mqi.MD) bool {
-	if md.Persistence != mqi.MQPER_PERSISTENT || q.cfg.Load().deftype != "TEMPDYN" || md.PutApplType == mqi.MQAT_AMQP {
-		return false
-	}
-	made := q.obj.made.Load()
-	return made == nil || !made.amqp
-}
-
 // Close closes a handle (MQCLOSE), and with MQCO_DELETE or MQCO_DELETE_PURGE deletes a permanent dynamic queue. Wrong
 // options (2045, 2046), and a queue that cannot be deleted now (2055), leave the handle open: the call may be made again.
 func (c *Conn) Close(ctx context.Context, n Handle, options int32) error {

@@ -307,8 +307,8 @@ func (c *Conn) checkPublish(h *handle, md *mqi.MD, pmo *mqi.PMO, n int) mqi.RC {
 		return h.check()
 	case c.m.pubsubOff():
 		return mqi.MQRC_PUBSUB_INHIBITED
-	case h.res.putAllowed() != 0: // of the alias
-		return h.res.putAllowed()
+	case h.res.putInhibited(): // the alias
+		return mqi.MQRC_PUT_INHIBITED
 	case md.Version >= 2 && md.MsgFlags&grouped != 0:
 		return mqi.MQRC_MSG_NOT_ALLOWED_IN_GROUP
 	case pmo.Options&mqi.MQPMO_SUPPRESS_REPLYTO != 0 && md.Report&reportsNeedReply != 0:

@@ -9,7 +9,7 @@ import (
 
 // The path of a put. An MQPUT to a queue, a topic or a distribution list, delayed or not, passes the stages of
 // putting.run. The parts for each kind of destination are in put_queue.go, publish.go, distlist.go and delay.go.
-// PutAgain, Put1Again and putAs skip the stages. Every put that adds an index entry passes enqueueAlone.
+// PutAgain, Put1Again and putAs skip the stages, but not the queue's rules in admit.go.
 
 // putting is one put on its way through the stages.
 type putting struct {

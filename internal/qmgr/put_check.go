@@ -1,13 +1,11 @@
 package qmgr
 
 import (
-	"math"
 	"strconv"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // acctUnixNumericID is the type of an accounting token that holds a numeric user id (last byte of the token).
@@ -157,40 +155,4 @@ func (c *Conn) checkPutOptions(op string, h *handle, pmo *mqi.PMO) mqi.RC {
 		return c.quiescing()
 	}
 	return 0
-}
-
-// putAllowed checks PUT(DISABLED) of every definition in the path.
-func (r *resolved) putAllowed() mqi.RC {
-	for _, o := range r.path {
-		inhibited := false
-		if o.Queue != nil {
-			inhibited = o.Queue.cfg.Load().putInhibited
-		} else if !o.standIn {
-			inhibited = o.Def().Get("PUT") == "DISABLED"
-		}
-		if inhibited {
-			return mqi.MQRC_PUT_INHIBITED
-		}
-	}
-	return 0
-}
-
-// checkLength compares with MAXMSGL of the queue and the queue manager. On a transmission queue room is left for the
-// header. limit is not 0 when the message must be cut into segments of at most that length.
-func (c *Conn) checkLength(h *handle, md *mqi.MD, n int) (limit int, rc mqi.RC) {
-	room := min(h.queue.cfg.Load().maxMsgL, math.MaxInt32)
-	rc = mqi.MQRC_MSG_TOO_BIG_FOR_Q
-	if all := c.m.limits().maxMsgL; all < room {
-		room, rc = all, mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR
-	}
-	if h.res.remote {
-		room -= xmitq.HeaderLen(md)
-	}
-	switch {
-	case n <= room:
-		return 0, 0
-	case md.Version >= 2 && md.MsgFlags&mqi.MQMF_SEGMENTATION_ALLOWED != 0 && room >= segmentUnit:
-		return room, 0
-	}
-	return 0, rc
 }

@@ -34,10 +34,9 @@ func (r *resolved) defaults() (priority int32, persistent bool) {
 	return int32(objdef.NumAttr(d, "DEFPRTY", 0)), d.Get("DEFPSIST") == "YES"
 }
 
-// complete fills what the queue manager decides: identifiers, defaults of the queue, expiry, delivery priority.
-func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO, now time.Time) mqi.RC {
+// complete fills in the identifiers, the defaults of the queue and the time of expiry.
+func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO, now time.Time) {
 	md := &head.MD
-	cfg := h.queue.cfg.Load()
 	priority, persistent := h.res.defaults()
 	if pmo.Options&mqi.MQPMO_NEW_MSG_ID != 0 || md.MsgID.IsZero() {
 		md.MsgID = c.m.newID("AMQ ")
@@ -54,23 +53,12 @@ func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO, now time.Ti
 			md.Persistence = mqi.MQPER_PERSISTENT
 		}
 	}
-	if h.queue.refusesPersistent(md) {
-		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
-	}
 	c.characters(md)
 	c.replyTo(md)
 	c.place(md)
 	md.BackoutCount = 0
 	head.PutNanos = now.UnixNano()
 	head.Expire = msghead.ExpiryAt(now, md.Expiry)
-	for _, o := range h.res.path {
-		capExpiry(head, now, o)
-	}
-	head.Deliver = deliverAt(md.Priority)
-	if cfg.fifo {
-		head.Deliver = cfg.defPrty
-	}
-	return 0
 }
 
 // characters fills the character set of the data, where it is said to be the queue manager's or that of the descriptor.

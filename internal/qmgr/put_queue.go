@@ -2,11 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
-	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
-	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -28,16 +24,14 @@ func (p *putting) admitToQueue() (rc mqi.RC) {
 		rc = to.check()
 	}
 	if rc == 0 {
-		rc = to.res.putAllowed()
-	}
-	if rc == 0 {
-		p.segmentLen, rc = c.checkLength(to, md, len(p.body))
-	}
-	if rc == 0 {
-		rc = c.putProps(p.head, p.pmo, p.body, !to.res.remote)
-	}
-	if rc == 0 {
-		rc = c.complete(to, p.head, p.pmo, now)
+		rc = to.target().admit(fromApplication, p.head, len(p.body), func() mqi.RC {
+			p.segmentLen, _ = to.target().checkLength(fromApplication, p.head, len(p.body)) // admit has found no error
+			if rc := c.putProps(p.head, p.pmo, p.body, !to.res.remote); rc != 0 {
+				return rc
+			}
+			c.complete(to, p.head, p.pmo, now)
+			return 0
+		})
 	}
 	if rc != 0 {
 		return rc
@@ -128,64 +122,12 @@ func (p *putting) queueResult() {
 }
 
 func (c *Conn) enqueuePiece(u *uow, h *handle, p *piece) mqi.RC {
-	head, body := p.head, p.body
-	if h.res.remote {
-		head, body = c.m.envelope(h.res, head, body)
-	} else {
-		h.res.hop.stamp(&head.MD)
-	}
 	u.putter = c
-	if rc := c.m.enqueue(u, h.queue, head, body, c.num); rc != 0 {
+	if rc := h.target().place(u, fromApplication, p.head, p.body, c.num); rc != 0 {
 		return rc
 	}
 	for _, r := range p.reports {
 		c.m.sendReport(u, r)
 	}
-	return 0
-}
-
-// enqueue puts a finished message on a local queue as part of u, and its copy on the queue's STREAMQ.
-func (m *Manager) enqueue(u *uow, q *Queue, head *msghead.Head, body []byte, owner uint32) mqi.RC {
-	if q.obj.Name == delaymsg.Queue { // what is there is believed, and delivered as the queue manager: only stageDelayed puts there
-		return mqi.MQRC_PUT_INHIBITED
-	}
-	if cfg := q.cfg.Load(); cfg.streamQ != "" && !u.streamed {
-		if u.lent { // a shared STREAMQ may keep its copy in memory
-			body = append([]byte(nil), body...)
-		}
-		return m.enqueueStreamed(u, q, cfg, head, body, owner)
-	}
-	return m.enqueueAlone(u, q, head, body, owner)
-}
-
-func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte, owner uint32) mqi.RC {
-	now := m.opt.Clock.Now()
-	encoded := u.encode(head)
-	n := newMsg{prio: min(head.Deliver, 9), mid: msghead.HashID(&head.MD.MsgID), cid: msghead.HashID(&head.MD.CorrelID), size: len(body),
-		expire: head.Expire, pers: head.MD.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.MD.Report),
-		part: partOf(&head.MD, len(body)), header: index.HeaderSizeOf(len(encoded)), owner: owner, now: now}
-	if u.dry != nil {
-		return u.dry.enqueue(u, q, &n, store.Rec{Head: encoded, Body: body, Persistent: n.pers}, trace.OfMessage(trace.Put, q.obj.Name, &head.MD, body))
-	}
-	if q.shared != nil {
-		rc := m.enqueueShared(u, q, &n, head, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
-		if rc == 0 {
-			u.traceLastPut(head, body)
-		}
-		return rc
-	}
-	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // the queue does not survive a restart
-		n.pers, n.unlogged = false, true
-	}
-	n.props = q.parseForSelectors(encoded, body)
-	slot, seq, rc := q.reserve(&n)
-	if rc != 0 {
-		m.afterRefusal(u, q, &n)
-		return rc
-	}
-	u.put(q, slot, seq, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
-	u.traceLastPut(head, body)
-	u.puts[len(u.puts)-1].noteChannelPath(&head.MD, body)
-	m.afterPut(u, q, &n)
 	return 0
 }

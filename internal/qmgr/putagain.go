@@ -61,7 +61,7 @@ func (c *Conn) PutAgain(by any, body []byte) bool {
 		return false
 	}
 	md := &c.head.MD
-	if limit, rc := c.checkLength(h, md, len(body)); limit != 0 || rc != 0 {
+	if h.target().admit(fromApplication, &c.head, len(body), nil) != 0 {
 		return false
 	}
 	if a.newMsg {

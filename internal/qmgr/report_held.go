@@ -37,9 +37,14 @@ func (m *Manager) holdReport(u *uow, r *report) bool {
 	if r.checked {
 		d.Options |= authorizedReport
 	}
-	staged.MD.Format, staged.MD.Report, staged.Deliver = delaymsg.Format, 0, 0
-	first := len(u.puts) // a trigger message may follow
-	if m.enqueueAlone(u, o.Queue, &staged, append(d.Append(nil), r.body...), 0) != 0 {
+	staged.MD.Format, staged.MD.Report = delaymsg.Format, 0
+	t, first := target{q: o.Queue}, len(u.puts) // a trigger message may follow
+	const uncounted = 0                         // the length: no caller could be told that it is too long
+	rc := t.admit(fromStaging, &staged, uncounted, nil)
+	if rc == 0 {
+		rc = t.place(u, fromStaging, &staged, append(d.Append(nil), r.body...), 0)
+	}
+	if rc != 0 {
 		return false
 	}
 	slot := u.puts[first].slot

@@ -1,14 +1,10 @@
 package qmgr
 
 import (
-	"time"
-
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
@@ -19,7 +15,7 @@ import (
 // even when the copy cannot be. The copy of a copy is not made.
 func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	both := u.part()
-	if rc := m.enqueueAlone(both, q, head, body, owner); rc != 0 {
+	if rc := q.enqueue(both, head, body, owner); rc != 0 {
 		u.join(both) // trigger messages of a refusal
 		return rc
 	}
@@ -62,35 +58,17 @@ func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byt
 	if alias := m.aliasOfTopic(&mqi.OD{ObjectName: name}, mqi.MQOO_OUTPUT); alias != nil {
 		return m.publishStreamed(u, alias, &h, body, owner)
 	}
-	r, rc := m.resolveMessage(u, "", name, head, body)
-	switch {
-	case rc != 0:
+	t, rc := m.targetOf(u, "", name, head, body)
+	if rc != 0 {
 		return rc
-	case r.base == nil:
-		return mqi.MQRC_Q_TYPE_ERROR
-	case r.putAllowed() != 0, r.base.Name == delaymsg.Queue:
-		return mqi.MQRC_PUT_INHIBITED
 	}
-	for _, o := range r.path {
-		capExpiry(&h, m.opt.Clock.Now(), o)
+	if t.remote() { // so that they count towards its length
+		body = m.propsToData(&h, body)
 	}
-	cfg := r.base.Queue.cfg.Load()
-	if r.base.Queue.refusesPersistent(&h.MD) {
-		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
+	if rc := t.admit(fromStream, &h, len(body), nil); rc != 0 {
+		return rc
 	}
-	if h.Deliver = deliverAt(h.MD.Priority); cfg.fifo {
-		h.Deliver = cfg.defPrty
-	}
-	out := &h
-	if r.remote {
-		out, body = m.envelope(r, &h, body)
-	} else {
-		r.hop.stamp(&h.MD)
-	}
-	if len(body) > cfg.maxMsgL {
-		return mqi.MQRC_MSG_TOO_BIG_FOR_Q
-	}
-	return m.enqueueAlone(u, r.base.Queue, out, body, owner)
+	return t.place(u, fromStream, &h, body, owner)
 }
 
 // publishStreamed publishes a copy on the topic of an alias. It needs no authority: the definition of the queue has asked for it.
@@ -118,7 +96,7 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	if limit := topicExpiry(&attrs, mqi.MQEI_UNLIMITED); limit > 0 {
 		h.MD.Expiry, h.Expire = limit, msghead.ExpiryAt(now, limit)
 	}
-	capExpiry(h, now, alias)
+	m.capExpiry(h, alias)
 	h.MD.GroupID, h.Deliver = mqi.ID{}, deliverAt(h.MD.Priority)
 	p := newPublication(m, topic, h, published(h, body))
 	p.owner, p.waitsForGroup = owner, true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
@@ -134,17 +112,4 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	}
 	p.traceExclusions(subs)
 	return m.fanOut(u, p, subs)
-}
-
-// capExpiry shortens a message's time to the CAPEXPRY (tenths of a second) of a definition on its way.
-func capExpiry(h *msghead.Head, now time.Time, o *Object) {
-	n := 0
-	if o.Queue != nil {
-		n = o.Queue.cfg.Load().capExpiry
-	} else {
-		n = objdef.CapTenths(o.Def())
-	}
-	if end := msghead.ExpiryAt(now, int32(n)); n > 0 && (h.Expire == 0 || h.Expire > end) {
-		h.Expire, h.MD.Expiry = end, int32(n)
-	}
 }
