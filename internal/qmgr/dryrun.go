@@ -10,7 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -72,10 +71,11 @@ func (d *DryRun) Put(ctx context.Context, m *Manager, who auth.Identity, od *mqi
 func (d *DryRun) Receive(m *Manager, topic string, header []byte) error {
 	c, attrs := &Conn{m: m, dry: d}, m.subs.tree.ResolveAll(topic)
 	pub := newPublication(m, topic, m.distributorHead(), nil)
-	pub.dry, pub.arrival = d, &arrival{verdict: mover.GiveUp}
+	pub.arrival = &arrival{}
 	pub.setDeliveryRule(&attrs)
 	if attrs[pubsub.SUBSCOPE] == "QMGR" {
-		pub.traceExcluded(nil, discard.SubscriptionScope, "")
+		copies := copier{m: m, dry: d}
+		copies.traceExcluded(pub, nil, discard.SubscriptionScope, "")
 		return nil
 	}
 	d.arrived = header

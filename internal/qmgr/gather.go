@@ -35,12 +35,12 @@ func (c *Conn) Gather() { c.gather.on = !c.m.opt.NoFastPaths }
 func (c *Conn) Gathered() int { return len(c.gather.list) }
 
 // gatherIn takes a publication along, and says how many subscriptions it is for.
-func (c *Conn) gatherIn(p *publication) int {
+func (c *Conn) gatherIn(p *publication, by any) int {
 	g := &c.gather
-	subs := p.recipients(p.candidates(c.matches[:0]))
+	subs := gatheredCopy.recipients(p, p.candidates(c.matches[:0]))
 	c.matches = subs
 	if len(g.list) > 0 && (len(g.list) >= gatherMost || len(g.list)*len(subs) >= gatherCopies || !slices.Equal(subs, g.subs)) {
-		_ = c.deliverGathered(p.by) // what failed has been counted
+		_ = c.deliverGathered(by) // what failed has been counted
 	}
 	if len(subs) == 0 {
 		c.m.Discarded(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: p.topic})
@@ -80,27 +80,10 @@ func (c *Conn) deliverGathered(by any) error {
 	n, name := len(g.list), g.list[0].topic
 	u := &uow{by: c.collector()}
 	defer m.leftover(u)
+	copies := c.copier(u, gatheredCopy, by)
+	copies.waitsForGroup = false // the puts have returned
 	for _, s := range g.subs {
-		past := false // a copy lies on the queue: the others have to queue behind it
-		handed := 0
-		for _, p := range g.list {
-			if p.by = by; past {
-				p.by = nil
-			}
-			switch rc := m.sendCopy(u, p, s); {
-			case rc != 0:
-				u.discardCopy(s, p.topic)
-			case p.handed:
-				handed++
-			default:
-				u.sent = append(u.sent, s)
-				past = true
-			}
-		}
-		if handed > 0 {
-			s.Delivered(handed, m.opt.Clock.Now())
-			m.totals.delivered.Add(uint64(handed))
-		}
+		_, _ = copies.send(s, g.list...) // only publications under ALLAVAIL are gathered, and those do not fail
 	}
 	clear(g.list)
 	clear(g.subs)

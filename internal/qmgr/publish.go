@@ -198,7 +198,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	if pmo.Version >= 3 {
 		pub.level = uint8(pmo.PubLevel)
 	}
-	pub.waitsForGroup, pub.clears = c.waitsForGroup(), c.opt.topicClient.clears()
+	pub.clears = c.opt.topicClient.clears()
 	pub.setDeliveryRule(&attrs)
 	p.pub = pub
 	return 0
@@ -210,16 +210,16 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if rc := p.count(1); rc != 0 {
 		return rc
 	}
-	pub.by, pub.publisher, pub.dry = p.handoffBy(), c, c.dry
-	if pub.by != nil && c.gather.on && pub.opts&mqi.MQPMO_ASYNC_RESPONSE != 0 && !m.distributing() {
-		p.matched = c.gatherIn(pub)
-		pub.traceMatched(p.matched, c.matches)
+	copies := c.copier(nil, liveCopy, p.handoffBy())
+	if copies.by != nil && c.gather.on && pub.opts&mqi.MQPMO_ASYNC_RESPONSE != 0 && !m.distributing() {
+		p.matched = c.gatherIn(pub, copies.by)
+		copies.traceMatched(pub, p.matched, c.matches)
 		return 0
 	}
 	u := p.newUnit()
-	p.unit = u
+	p.unit, copies.u, copies.attempt = u, u, p.attempt
 	if a := pub.arrival; a != nil && a.passesClear {
-		_, rc := pub.forwardTo(u, a.PassClear(pub.topic))
+		_, rc := copies.forwardTo(pub, a.passClear(pub.topic))
 		return rc
 	}
 	if pub.opts&mqi.MQPMO_RETAIN != 0 {
@@ -234,17 +234,17 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if len(u.retained) > 0 && u.retained[0].Head != nil {
 		subs = withoutLate(subs, u.retained[0].Seen)
 	}
-	subs = pub.recipients(subs)
+	subs = liveCopy.recipients(pub, subs)
 	c.matches = subs
-	forwarded, rc := m.forward(u, pub, subs)
+	forwarded, rc := copies.forward(pub, subs)
 	if rc != 0 {
 		return rc
 	}
 	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 && !pub.held() && !pub.arrival.repeated() {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
-	pub.traceMatched(p.matched, subs)
-	return m.fanOut(u, pub, subs)
+	copies.traceMatched(pub, p.matched, subs)
+	return copies.fanOut(pub, subs)
 }
 
 func (p *putting) stageRetained() mqi.RC {
@@ -262,7 +262,7 @@ func (p *putting) stageRetained() mqi.RC {
 	} else if rc != 0 {
 		return rc
 	}
-	if pub.arrival == nil && pub.dry == nil && m.subs.versioned() {
+	if pub.arrival == nil && p.c.dry == nil && m.subs.versioned() {
 		pub.assignVersion()
 	}
 	change, head := p.newChange()

@@ -211,7 +211,8 @@ func TestAllWithoutWhoHasGone(t *testing.T) {
 		subs := r.m.subs.tree.Match(nil, "T")
 		r.cmd("DELETE SUB(GOES)")
 		u := &uow{}
-		rc := r.m.fanOut(u, p, subs)
+		copies := r.m.subs.copier(u, liveCopy)
+		rc := copies.fanOut(p, subs)
 		if rc != 0 {
 			r.m.withdraw(u)
 			return rc

@@ -80,22 +80,36 @@ type Reception struct {
 	Refuser mover.Destination // of the last copy that failed
 }
 
-// arrival is set in a publication that came from another queue manager.
+// arrival is set in a publication that came from another queue manager. It lasts as long as the publication.
 type arrival struct {
-	Attempt
-	nanos        int64 // local time; the header keeps the publisher's
-	superseded   bool  // the record of its topic stays
-	afterReplay  bool  // see record.Outcome
-	notRetained  bool  // see Reception
-	passesClear  bool  // it is a global clear that spares a private publication, and only goes on to other queue managers
-	clearsBody   bool  // it is a global clear that removes a publication
+	// These are from the Attempt.
+	route         ForwardFunc
+	passClear     func(topic string) []pubsub.Forward
+	held, repair  bool
+	origin        string
+	deliveredUpTo uint64
+
+	nanos       int64 // local time; the header keeps the publisher's
+	superseded  bool  // the record of its topic stays
+	afterReplay bool  // see record.Outcome
+	notRetained bool  // see Reception
+	passesClear bool  // it is a global clear that spares a private publication, and only goes on to other queue managers
+	clearsBody  bool  // it is a global clear that removes a publication
+}
+
+// attempt is the part of an Attempt that ends with its put, and what has become of the copies.
+type attempt struct {
+	blockages *mover.Blockages
+	exhausted bool
+
 	deadLettered error
 	verdict      mover.Verdict     // on the last copy that failed
 	refuser      mover.Destination // of that copy
+	refusal      mqi.RC            // of the copy that made the publication fail
 }
 
 // repeated reports whether the publication has arrived before. a may be nil.
-func (a *arrival) repeated() bool { return a != nil && a.DeliveredUpTo == record.AllSubscriptions }
+func (a *arrival) repeated() bool { return a != nil && a.deliveredUpTo == record.AllSubscriptions }
 
 // DecodePublication reads what follows Forward.Header in a message.
 func DecodePublication(data []byte) (*RemotePublication, error) {
@@ -160,12 +174,14 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) (Reception, e
 	attrs := tree.ResolveAll(r.Topic)
 	if attrs[pubsub.SUBSCOPE] == "QMGR" && !a.Held {
 		c.begun().discardOne(discard.NoSubscriber, r.Topic)
-		newPublication(c.m, r.Topic, r.head, r.body).traceExcluded(nil, discard.SubscriptionScope, "")
+		copies := copier{m: c.m}
+		copies.traceExcluded(newPublication(c.m, r.Topic, r.head, r.body), nil, discard.SubscriptionScope, "")
 		return result, nil
 	}
 	now := c.m.opt.Clock.Now()
 	p := c.arrivedPublication(r, a.Expiry, &attrs, now)
-	p.arrival = &arrival{Attempt: a, nanos: now.UnixNano()}
+	p.arrival = &arrival{route: a.Route, passClear: a.PassClear, held: a.Held, repair: a.Repair, origin: a.Origin,
+		deliveredUpTo: a.DeliveredUpTo, nanos: now.UnixNano()}
 	publish, err := p.compareWithRetained(r, c.begun())
 	if !publish || err != nil {
 		return result, storeReason(op, r.Topic, err)
@@ -176,16 +192,16 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) (Reception, e
 	}
 	defer tree.ClosePublisher(pub)
 	h := &handle{name: r.Topic, topic: &topicHandle{topic: r.Topic, pub: pub}}
-	put := putting{c: c, op: op, h: h, to: h, pmo: &mqi.PMO{Options: p.opts}, head: p.head, pub: p}
-	err = put.send()          // the publisher's queue manager has validated and admitted it
-	p.arrival.Blockages = nil // a retained publication outlives the attempt
+	try := attempt{blockages: a.Blockages, exhausted: a.Exhausted}
+	put := putting{c: c, op: op, h: h, to: h, pmo: &mqi.PMO{Options: p.opts}, head: p.head, pub: p, attempt: &try}
+	err = put.send() // the publisher's queue manager has validated and admitted it
 	c.noteWork()
-	result.DeadLettered, result.NotRetained = p.arrival.deadLettered, p.arrival.notRetained
-	if p.refusal != 0 || p.arrival.verdict == mover.Wait {
-		result.Verdict, result.Refuser = p.arrival.verdict, p.arrival.refuser
+	result.DeadLettered, result.NotRetained = try.deadLettered, p.arrival.notRetained
+	if try.refusal != 0 || try.verdict == mover.Wait {
+		result.Verdict, result.Refuser = try.verdict, try.refuser
 	}
-	if p.refusal != 0 {
-		return result, mqi.E(op, r.Topic, p.refusal)
+	if try.refusal != 0 {
+		return result, mqi.E(op, r.Topic, try.refusal)
 	}
 	return result, err
 }
@@ -202,7 +218,6 @@ func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pub
 	if p.retained {
 		p.level = retainedLevel
 	}
-	p.waitsForGroup = c.waitsForGroup()
 	p.setDeliveryRule(attrs)
 	return p
 }

@@ -68,7 +68,7 @@ func TestEndedSubscriptionGetsNothing(t *testing.T) {
 		cfg.expires = c.expires
 		s.Owner.(*subState).cfg.Store(&cfg)
 		head := &msghead.Head{MD: mqi.DefaultMD()}
-		if got := newPublication(r.m, "T", head, nil).recipients(r.m.subs.tree.Match(nil, "T")); len(got) != c.want {
+		if got := liveCopy.recipients(newPublication(r.m, "T", head, nil), r.m.subs.tree.Match(nil, "T")); len(got) != c.want {
 			t.Errorf("it ends in %d ms: %d get a publication, want %d", c.expires-now, len(got), c.want)
 		}
 	}

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -27,9 +28,7 @@ func (m *Manager) PublishSystem(p SystemPublication) error {
 	u := &uow{}
 	defer m.leftover(u)
 	for _, s := range m.subs.tree.Match(nil, p.Topic) {
-		if !cfgOf(s).reqOnly {
-			m.sendSystemCopy(u, p, s, false)
-		}
+		m.sendSystemCopy(u, p, s, false)
 	}
 	return m.commit(u)
 }
@@ -40,14 +39,15 @@ func (m *Manager) sendSystemRetained(u *uow, s *pubsub.Sub) (n int) {
 		return 0
 	}
 	for _, p := range m.opt.Retained {
-		if s.Filter().Match(p.Topic) && m.sendSystemCopy(u, p, s, true) {
-			n++
+		if s.Filter().Match(p.Topic) {
+			n += m.sendSystemCopy(u, p, s, true)
 		}
 	}
 	return n
 }
 
-func (m *Manager) sendSystemCopy(u *uow, p SystemPublication, s *pubsub.Sub, retained bool) bool {
+// sendSystemCopy returns 1 if the subscription got a copy, which has a MsgId of its own.
+func (m *Manager) sendSystemCopy(u *uow, p SystemPublication, s *pubsub.Sub, retained bool) int {
 	now := m.opt.Clock.Now()
 	head := &msghead.Head{MD: mqi.DefaultMD(), PutNanos: now.UnixNano()}
 	md := &head.MD
@@ -55,9 +55,10 @@ func (m *Manager) sendSystemCopy(u *uow, p SystemPublication, s *pubsub.Sub, ret
 	md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
 	md.PutDate, md.PutTime = now.UTC().Format("20060102"), now.UTC().Format("150405")+"00"
 	pub := &publication{m: m, topic: p.Topic, head: head, body: p.Body, level: pubsub.MaxSubLevel, retained: retained}
-	if s.Type == pubsub.SubProxy || !pub.selected(cfgOf(s).sel) || m.sendCopy(u, pub, s) != 0 {
-		return false
+	if s.Type == pubsub.SubProxy || systemCopy.wants(pub, s, now.UnixMilli()) != discard.None {
+		return 0
 	}
-	u.sent = append(u.sent, s)
-	return true
+	copies := m.subs.copier(u, systemCopy)
+	sent, _ := copies.send(s, pub) // a refused copy is skipped
+	return sent
 }

@@ -26,6 +26,8 @@ type putting struct {
 
 	attrs *pubsub.Attrs // if it is not nil, admit leaves the topic's attributes there
 
+	attempt *attempt // set for a publication from another queue manager
+
 	// Set by route.
 	to *handle // h, or the handle that a router chose for this message
 

@@ -2,8 +2,6 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
@@ -68,39 +66,4 @@ func (r *resolved) describeFull(failed *mover.FailedPut, length int, work *uow) 
 		}
 	})
 	failed.UnitTooBig = failed.Uncommitted >= cfg.maxDepth || bytes > cfg.maxBytes
-}
-
-// waiter returns the publisher if it can wait for the full queue of a copy, and otherwise nil.
-func (p *publication) waiter() *Conn {
-	if c := p.publisher; c != nil && c.opt.WaitsFor != nil && !p.late {
-		return c
-	}
-	return nil
-}
-
-// judgeCopy decides whether a mover's publication waits for a copy whose put has ended with rc. See mustWait.
-func (p *publication) judgeCopy(to mover.Destination, rc mqi.RC, head *msghead.Head, body []byte) {
-	a, c := p.arrival, p.publisher
-	received := a != nil && a.Blockages != nil
-	if received && rc == 0 {
-		a.Blockages.Accepted(to)
-	}
-	if rc == 0 || !received && p.waiter() == nil {
-		return
-	}
-	failed := mover.FailedPut{To: to, Reason: rc}
-	if mover.Full(rc) && c.awaitedCopy != nil { // the copy's own streaming copy was published
-		failed = *c.awaitedCopy
-	} else if mover.Full(rc) {
-		if r, rc := p.m.resolveMessage(&uow{}, to.QMgr, to.Queue, head, body); rc == 0 {
-			length := int(index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body)))
-			r.withStreamingCopy(p.m, length).describeFull(&failed, length, c.work)
-		}
-	}
-	if received {
-		a.verdict, a.refuser = a.Blockages.Judge(failed, a.Exhausted, p.m.opt.Clock.Now()), to
-	} else if failed.CopyWaits || c.opt.WaitsFor(failed) {
-		failed.CopyWaits, p.congested = true, true
-		c.awaitedCopy = &failed
-	}
 }

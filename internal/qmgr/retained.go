@@ -50,8 +50,8 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 			pub.owed, c.Seen = append(pub.owed, subs.lateProxies(c)...), newest
 			continue
 		}
-		pub.late = true
-		local := pub.recipients(withoutLate(subs.tree.Match(nil, c.Topic), newest))
+		copies := subs.copier(u, lateCopy)
+		local := lateCopy.recipients(pub, withoutLate(subs.tree.Match(nil, c.Topic), newest))
 		late := slices.DeleteFunc(append(local, pub.proxies...), func(s *pubsub.Sub) bool {
 			st, ok := s.Owner.(*subState)
 			return !ok || st.newOnly || !st.createdAfter(c)
@@ -59,10 +59,8 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 		for _, s := range late {
 			if s.Type == pubsub.SubProxy {
 				pub.owed = append(pub.owed, subscriptionOf(s).Peer)
-			} else if subs.m.sendCopy(u, pub, s) == 0 {
-				u.sent = append(u.sent, s)
 			} else {
-				u.discardCopy(s, c.Topic)
+				_, _ = copies.send(s, pub) // a late copy does not fail
 			}
 		}
 		c.Seen, c.Recovered = newest, false

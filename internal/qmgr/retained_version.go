@@ -61,12 +61,12 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	if sent == nil { // an earlier release has passed it on
 		sent = &record.Version{Mark: record.Mark{Stamp: p.head.PutNanos}}
 		if !p.retained { // the path of a replay begins where it was stored
-			sent.Origin = a.Origin
+			sent.Origin = a.origin
 		}
 	}
 	p.record = subs.retain.RecordOf(p.head, sent)
 	p.record.Body = r.flags&forwardRemoved == 0
-	if a.Held { // its put has retained it
+	if a.held { // its put has retained it
 		a.superseded = true
 		return true, nil
 	}
@@ -80,7 +80,7 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	}
 	in := record.Arrival{Record: *p.record, Replay: p.retained, Persistent: p.persistent(), Own: sent.Origin == p.m.opt.Name}
 	out := record.Receive(held, in)
-	a.superseded, a.afterReplay, a.DeliveredUpTo = out.Next == nil, out.AfterReplay, max(a.DeliveredUpTo, out.DeliveredUpTo)
+	a.superseded, a.afterReplay, a.deliveredUpTo = out.Next == nil, out.AfterReplay, max(a.deliveredUpTo, out.DeliveredUpTo)
 	if out.Next == nil {
 		return out.Forward, nil
 	}
@@ -89,7 +89,7 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	if p.record.Body {
 		return true, nil
 	}
-	for _, f := range a.Route(p.topic, subs.InterestedPeers(p.topic)) {
+	for _, f := range a.route(p.topic, subs.InterestedPeers(p.topic)) {
 		p.owed = append(p.owed, f.Peer)
 	}
 	p.stageRecord(work)

@@ -99,17 +99,19 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	m.capExpiry(h, alias)
 	h.MD.GroupID, h.Deliver = mqi.ID{}, deliverAt(h.MD.Priority)
 	p := newPublication(m, topic, h, published(h, body))
-	p.owner, p.waitsForGroup = owner, true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
-	p.dry, p.publisher, p.named = u.dry, u.putter, int32(len(topic))
+	p.owner, p.named = owner, int32(len(topic))
 	p.setDeliveryRule(&attrs)
-	subs := p.recipients(p.candidates(nil))
-	forwarded, rc := m.forward(u, p, subs)
+	copies := m.subs.copier(u, liveCopy)
+	copies.dry, copies.publisher = u.dry, u.putter
+	copies.waitsForGroup = true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
+	subs := liveCopy.recipients(p, p.candidates(nil))
+	forwarded, rc := copies.forward(p, subs)
 	if rc != 0 {
 		return rc
 	}
 	if len(subs)+forwarded == 0 {
 		u.discardOne(discard.NoSubscriber, topic)
 	}
-	p.traceExclusions(subs)
-	return m.fanOut(u, p, subs)
+	copies.traceExclusions(p, subs)
+	return copies.fanOut(p, subs)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -100,9 +101,8 @@ func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, u
 		subs.m.opt.Log.Error().Err(r.Err).Str("sub", s.Name).Msg("retained publications not readable")
 		return 0, mqi.MQRC_RETAINED_MSG_Q_ERROR
 	}
-	cfg := cfgOf(s)
 	u.grow(len(r.At))
-	pub := &publication{}
+	pub, copies := &publication{}, subs.copier(u, retainedCopy)
 	for i := range r.At {
 		at, msg := &r.At[i], &r.Messages[i]
 		if !msg.Found || retain.Number(at.Ref) > upTo {
@@ -110,23 +110,13 @@ func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, u
 		}
 		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true,
 			spare: pub.beside}
-		if !pub.selected(cfg.sel) || cfg.hidesTopic(at.Topic) {
+		if retainedCopy.wants(pub, s, 0) != discard.None {
 			continue
 		}
-		rc := subs.m.sendCopy(u, pub, s)
-		if rc != 0 && cfg.inbox { // the publication is still retained, so it is not dead-lettered
-			u.discardCopy(s, at.Topic)
-			continue
+		sent, rc := copies.send(s, pub)
+		if n += sent; rc != 0 {
+			return n, rc
 		}
-		if rc != 0 && subs.tree.Resolve(pub.topic, pubsub.USEDLQ) == "YES" {
-			pub.useDLQ = true
-			rc = subs.m.sendCopy(u, pub, s)
-		}
-		if rc != 0 {
-			return n, mqi.MQRC_RETAINED_NOT_DELIVERED
-		}
-		u.sent = append(u.sent, s)
-		n++
 	}
 	return n, 0
 }

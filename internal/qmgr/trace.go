@@ -31,10 +31,6 @@ func (h *handle) traceSource(c *Conn) traceSource {
 	return s
 }
 
-func (p *publication) traceSource(s *pubsub.Sub) traceSource {
-	return traceSource{conn: p.publisher, topic: p.topic, subscription: objectName(s)}
-}
-
 // objectName returns the name of a subscription's object, which an unnamed subscription has too.
 func objectName(s *pubsub.Sub) string {
 	if state, ok := s.Owner.(*subState); ok && state.obj != nil {

@@ -13,12 +13,12 @@ import (
 
 // Why a call failed or a copy was not made. The trace shows both, and the ledger counts the refusals.
 
-func (p *publication) traced() bool { return p.dry != nil || p.m.opt.Trace.Active() }
+func (c *copier) traced() bool { return c.dry != nil || c.m.opt.Trace.Active() }
 
 // traceMatched reports for how many subscriptions and queue managers a publication is, and those that it is not for.
-func (p *publication) traceMatched(n int, recipients []*pubsub.Sub) {
+func (c *copier) traceMatched(p *publication, n int, recipients []*pubsub.Sub) {
 	e := p.m.tracer.ofMessage(trace.Publish, nil, p.head, p.body)
-	if p.dry != nil {
+	if c.dry != nil {
 		e = trace.OfMessage(trace.Publish, "", &p.head.MD, p.body)
 	}
 	if e == nil {
@@ -28,13 +28,13 @@ func (p *publication) traceMatched(n int, recipients []*pubsub.Sub) {
 	if n == 0 {
 		e.Because(discard.NoSubscriber, "")
 	}
-	p.m.tracer.emitTo(p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
-	p.traceExclusions(recipients)
+	p.m.tracer.emitTo(c.dry, traceSource{conn: c.publisher, topic: p.topic}.describe(e))
+	c.traceExclusions(p, recipients)
 }
 
 // traceExclusions reports each subscription to the topic that is not among the recipients.
-func (p *publication) traceExclusions(recipients []*pubsub.Sub) {
-	if !p.traced() {
+func (c *copier) traceExclusions(p *publication, recipients []*pubsub.Sub) {
+	if !c.traced() {
 		return
 	}
 	tree, now, chosen := p.m.subs.tree, p.m.opt.Clock.Now().UnixMilli(), map[*pubsub.Sub]bool{}
@@ -46,38 +46,38 @@ func (p *publication) traceExclusions(recipients []*pubsub.Sub) {
 		if chosen[s] || cfgOf(s) == nil {
 			continue
 		}
-		switch why := p.excludes(s, now); {
+		switch why := c.on.wants(p, s, now); {
 		case proxy && p.staysLocal():
-			p.traceExcluded(s, discard.PublicationScope, "")
+			c.traceExcluded(p, s, discard.PublicationScope, "")
 		case proxy && (len(recipients) == 0 || recipients[0].Level <= 1): // the Distributor decides
 		case proxy:
-			p.traceExcluded(s, discard.SubLevel, "")
+			c.traceExcluded(p, s, discard.SubLevel, "")
 		case why == discard.SelectorMismatch:
-			p.traceExcluded(s, why, cfgOf(s).sel.String())
+			c.traceExcluded(p, s, why, cfgOf(s).sel.String())
 		case why != discard.None:
-			p.traceExcluded(s, why, "")
+			c.traceExcluded(p, s, why, "")
 		case s.Level > p.level || len(recipients) > 0 && s.Level != recipients[0].Level:
-			p.traceExcluded(s, discard.SubLevel, "")
+			c.traceExcluded(p, s, discard.SubLevel, "")
 		case s.Group != "": // any other has been created since the match
-			p.traceExcluded(s, discard.GroupDuplicate, "")
+			c.traceExcluded(p, s, discard.GroupDuplicate, "")
 		}
 	}
 	blocked, object := tree.Blocked(p.topic)
 	for _, s := range blocked {
-		p.traceExcluded(s, discard.WildcardBlocked, object)
+		c.traceExcluded(p, s, discard.WildcardBlocked, object)
 	}
 }
 
 // traceExcluded reports that a subscription gets no copy. If s is nil, none does.
-func (p *publication) traceExcluded(s *pubsub.Sub, why discard.Reason, detail string) {
-	if !p.traced() {
+func (c *copier) traceExcluded(p *publication, s *pubsub.Sub, why discard.Reason, detail string) {
+	if !c.traced() {
 		return
 	}
 	e := trace.OfMessage(trace.Exclude, "", &p.head.MD, nil).Because(why, detail)
 	if s != nil {
 		e.Subscription, e.DestinationQMgr = ShownSub(objectName(s)), subscriptionOf(s).Peer.QMgr
 	}
-	p.m.tracer.emitTo(p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
+	p.m.tracer.emitTo(c.dry, traceSource{conn: c.publisher, topic: p.topic}.describe(e))
 }
 
 // traceRefusal counts and traces a call if it has failed. md may be nil.

@@ -1,0 +1,376 @@
+package qmgr
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+)
+
+// The one way to copy a publication for a local subscription. occasion.wants decides who gets a copy, copier.send makes and counts it,
+// and copier.refused decides what follows if its queue refuses it. TestRefusedCopies has the table.
+
+// occasion is why a copy is made now.
+type occasion uint8
+
+const (
+	liveCopy     occasion = iota // the publication is being put
+	gatheredCopy                 // its put has returned, and left the copies to Conn.Deliver
+	lateCopy                     // it is retained and being committed, and the subscription was created after its put
+	retainedCopy                 // the subscription is new, or has asked for the retained publications
+	systemCopy                   // the queue manager publishes under $SYS/MQ
+)
+
+// wants returns why a matching local subscription does not take a publication, whatever other subscriptions there are.
+func (on occasion) wants(p *publication, s *pubsub.Sub, nowMillis int64) discard.Reason {
+	state := s.Owner.(*subState)
+	requested := on == retainedCopy || on == systemCopy && p.retained // by the MQSUB or MQSUBRQ that is in progress
+	switch cfg := state.cfg.Load(); {
+	case cfg.reqOnly && !requested:
+		return discard.RequestOnly
+	case cfg.expires != 0 && cfg.expires <= nowMillis && !requested:
+		return discard.SubscriptionExpired
+	case p.opts&mqi.MQPMO_NOT_OWN_SUBS != 0 && state.held.has(p.conn):
+		return discard.OwnPublication
+	case p.arrival != nil && s.Scope == "QMGR":
+		return discard.SubscriptionScope
+	case p.arrival != nil && p.retained && state.newOnly:
+		return discard.NewOnly
+	case p.arrival != nil && state.existedAt(p.arrival.deliveredUpTo) && !(p.arrival.afterReplay && state.newOnly):
+		return discard.RetainedEarlier
+	case cfg.hidesTopic(p.topic):
+		return discard.DollarTopic
+	case !p.selected(cfg.sel):
+		return discard.SelectorMismatch
+	}
+	return discard.None
+}
+
+// recipients leaves of the matching subscriptions, in place, those that get a publication. It moves proxy subscriptions to p.proxies.
+func (on occasion) recipients(p *publication, matched []*pubsub.Sub) []*pubsub.Sub {
+	out := matched[:0]
+	p.proxies = nil
+	now := p.m.opt.Clock.Now().UnixMilli()
+	for _, s := range matched {
+		if s.Type == pubsub.SubProxy {
+			p.proxies = append(p.proxies, s)
+		} else if cfgOf(s) != nil && !p.held() && on.wants(p, s, now) == discard.None {
+			out = append(out, s)
+		}
+	}
+	return pubsub.OncePerGroup(pubsub.AtLevel(out, p.level))
+}
+
+// copier adds the copies of publications to a unit of work. It lasts for one call, and has everything that belongs to that call,
+// because a retained publication lives on until its commit.
+type copier struct {
+	m    *Manager
+	u    *uow
+	on   occasion
+	head *msghead.Head // memory for the header of the current copy; a queue encodes it, and keeps no reference
+
+	publisher     *Conn    // nil unless its call is in progress
+	by            any      // if not nil, copies may go directly to waiting getters; see Waker
+	dry           *DryRun  // set if nothing is really put
+	attempt       *attempt // set while a publication from another queue manager is put
+	waitsForGroup bool     // see ConnectOptions.WaitsForGroup
+	congested     bool     // the publisher waits for the full queue of a copy; see ConnectOptions.WaitsFor
+}
+
+// copier returns a copier for a call without a publisher.
+func (subs *Subscriptions) copier(u *uow, on occasion) copier {
+	return copier{m: subs.m, u: u, on: on, head: new(msghead.Head)}
+}
+
+// copier returns a copier for the connection's call.
+func (c *Conn) copier(u *uow, on occasion, by any) copier {
+	return copier{m: c.m, u: u, on: on, head: &c.head, publisher: c, by: by, dry: c.dry, waitsForGroup: c.opt.Internal || c.opt.WaitsForGroup}
+}
+
+// fanOut sends a publication to each subscription. After a failure nobody may get it, so the caller must withdraw the unit of work.
+func (c *copier) fanOut(p *publication, subs []*pubsub.Sub) mqi.RC {
+	if c.by == nil || c.m.opt.NoFastPaths { // otherwise most copies may be handed off
+		c.u.reserve(len(subs))
+	}
+	for _, s := range subs {
+		if _, rc := c.send(s, p); rc != 0 {
+			return rc
+		}
+	}
+	return 0
+}
+
+// fate is what has become of a copy, or is to become of it.
+type fate uint8
+
+const (
+	copyQueued       fate = iota // it is in the unit of work
+	copyHandedOff                // a waiting getter has it
+	copyDeadLettered             // it is in the unit of work, for the dead-letter queue
+	copySkipped                  // nobody misses it
+	copyDiscarded                // it is counted as lost
+	copyAwaited                  // the call fails with the queue's reason code, and its caller will repeat it
+	copyFailed                   // the call fails
+)
+
+// send gives a subscription its copies of publications, in order, and counts them. It returns how many were made. A reason code fails
+// the call.
+func (c *copier) send(s *pubsub.Sub, list ...*publication) (copies int, rc mqi.RC) {
+	by, handed := c.by, 0
+	for i := 0; i < len(list) && rc == 0; i++ {
+		switch fate, refusal := c.copy(list[i], s, by); fate {
+		case copyHandedOff:
+			handed++
+		case copyQueued, copyDeadLettered:
+			c.u.sent = append(c.u.sent, s) // counted when the unit commits
+			copies++
+			by = nil // later copies must not overtake it
+		case copyDiscarded:
+			c.u.discardCopy(s, list[i].topic)
+		case copyAwaited:
+			rc = refusal
+		case copyFailed:
+			rc = c.fail(list[i], s, refusal)
+		}
+	}
+	if handed > 0 {
+		s.Delivered(handed, c.m.opt.Clock.Now())
+		c.m.totals.delivered.Add(uint64(handed))
+	}
+	return copies + handed, rc
+}
+
+// countCopies counts a message for each entry. Consecutive entries for one subscription are counted together.
+func countCopies(sent []*pubsub.Sub, now time.Time) {
+	first := 0
+	for i, s := range sent {
+		if i+1 == len(sent) || sent[i+1] != s {
+			s.Delivered(i+1-first, now)
+			first = i + 1
+		}
+	}
+}
+
+// copy puts one copy on the subscription's queue, or on the dead-letter queue. refusal is the reason code of the former.
+func (c *copier) copy(p *publication, s *pubsub.Sub, by any) (result fate, refusal mqi.RC) {
+	if p.head.Deliver&retain.FromPeer != 0 && s.Scope == "QMGR" {
+		return copyQueued, 0
+	}
+	if c.dry != nil || c.m.opt.Trace.Observed() {
+		first := len(c.u.puts)
+		defer func() { c.traceSource(p, s).describePuts(c.u.puts[first:]) }()
+	}
+	cfg := cfgOf(s)
+	body := p.copyFor(c.head, cfg)
+	result, refusal = c.put(p, s, cfg, body, by)
+	if refusal != 0 && cfg.queue != nil && !cfg.inbox && cfg.queue.isDead() {
+		if renewed := c.renewed(s, cfg); renewed != nil {
+			cfg, body = renewed, p.copyFor(c.head, renewed)
+			result, refusal = c.put(p, s, cfg, body, by)
+		}
+	}
+	if refusal == 0 && c.attempt == nil {
+		return result, 0
+	}
+	to := mover.Destination{Queue: cfg.dest, QMgr: cfg.destQMgr}
+	if (refusal == 0 || p.requires(s) || p.deadLetters() && !cfg.inbox) && !hasEnded(s) { // no publisher waits for a copy that may be discarded
+		c.judge(to, refusal, c.head, body)
+	}
+	if refusal == 0 {
+		return result, 0
+	}
+	c.traceRefused(p, s, cfg, body, refusal)
+	result = c.refused(p, s, refusal, true)
+	if result == copyDeadLettered {
+		if rc := c.deadLetter(refusal, to, c.head, p.kept(body)); rc != 0 {
+			result = c.refused(p, s, refusal, false)
+		}
+	}
+	return result, refusal
+}
+
+// refused decides the fate of a copy that its queue has refused. It is asked again, without mayDeadLetter, if DEADQ refuses it too.
+func (c *copier) refused(p *publication, s *pubsub.Sub, rc mqi.RC, mayDeadLetter bool) fate {
+	inbox := cfgOf(s).inbox
+	switch {
+	case c.mustWait(rc):
+		return copyAwaited
+	case c.on == systemCopy: // the next one replaces it
+		return copySkipped
+	case c.on == retainedCopy && inbox: // MQTT cannot fail the subscription, and the publication is still retained
+		return copyDiscarded
+	case mayDeadLetter && p.deadLetters():
+		return copyDeadLettered
+	case c.on == retainedCopy: // whatever the delivery rule, as in IBM MQ
+		return copyFailed
+	case c.on == liveCopy && hasEnded(s):
+		return copySkipped
+	case c.on == liveCopy && p.requires(s):
+		return copyFailed
+	}
+	return copyDiscarded
+}
+
+// fail returns the reason code of a call that fails for a copy.
+func (c *copier) fail(p *publication, s *pubsub.Sub, refusal mqi.RC) mqi.RC {
+	if c.on == retainedCopy {
+		return mqi.MQRC_RETAINED_NOT_DELIVERED
+	}
+	if p.arrival == nil && c.dry == nil { // the Distributor logs its own failures, and retries
+		c.m.opt.Log.Warn().Str("topic", p.topic).Str("sub", s.Name).Int32("rc", int32(refusal)).
+			Msg("publication refused: it cannot be delivered to a required subscriber")
+	}
+	return c.failPublication(refusal)
+}
+
+func (c *copier) failPublication(refusal mqi.RC) mqi.RC {
+	if c.attempt != nil {
+		c.attempt.refusal = refusal
+	}
+	return mqi.MQRC_PUBLICATION_FAILURE
+}
+
+func hasEnded(s *pubsub.Sub) bool { return s.Owner.(*subState).gone.Load() }
+
+// put puts the current copy on the subscription's queue, or hands it to a getter that waits there.
+func (c *copier) put(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, by any) (fate, mqi.RC) {
+	m, u, h := c.m, c.u, c.head
+	t, rc := c.destination(cfg, body)
+	if rc != 0 {
+		return copyFailed, rc
+	}
+	if cfg.priority == mqi.MQPRI_PRIORITY_AS_Q_DEF {
+		h.MD.Priority = int32(t.q.cfg.Load().defPrty)
+		if t.res != nil {
+			h.MD.Priority, _ = t.res.defaults()
+		}
+	}
+	if rc := t.admit(fromSubscription, h, len(body), nil); rc != 0 {
+		return copyFailed, rc
+	}
+	if by != nil && t.res == nil {
+		if taken := t.q.handOff(by, c.traceSource(p, s), h, body, false); taken {
+			return copyHandedOff, 0
+		}
+	}
+	body = p.kept(body)
+	var reports []*report
+	if !t.remote() { // a remote queue manager confirms arrival itself
+		reports = m.arrivalReports(h, body)
+	}
+	u.putter = c.waiter()
+	if rc := t.place(u, fromSubscription, h, body, p.owner); rc != 0 {
+		return copyFailed, rc
+	}
+	u.n += len(reports)
+	for _, r := range reports {
+		r.checked = !p.retained // with the publisher's authority
+		m.sendReport(u, r)
+	}
+	return copyQueued, 0
+}
+
+// destination finds the queue of a subscription. A managed queue and a plain local queue need no resolution.
+func (c *copier) destination(cfg *subCfg, body []byte) (target, mqi.RC) {
+	if cfg.queue != nil {
+		return target{q: cfg.queue}, 0
+	}
+	if cfg.destQMgr == "" || cfg.destQMgr == c.m.opt.Name {
+		o := c.m.Lookup(ClassQueue, cfg.dest)
+		switch {
+		case o == nil: // a router may know it
+		case o.Queue != nil:
+			return target{q: o.Queue}, 0
+		case o.Def().Kind == "QALIAS" && o.Def().Get("TARGTYPE") == "TOPIC":
+			return target{}, mqi.MQRC_ALIAS_TARGTYPE_CHANGED
+		}
+	}
+	return c.m.targetOf(c.u, cfg.destQMgr, cfg.dest, c.head, body)
+}
+
+// renewed points a managed subscription whose queue was deleted at the one that has been defined under its name since. It returns nil
+// if there is none.
+func (c *copier) renewed(s *pubsub.Sub, cfg *subCfg) *subCfg {
+	o := c.m.Lookup(ClassQueue, cfg.dest)
+	if o == nil || o.Queue == cfg.queue {
+		return nil
+	}
+	now := *cfg
+	now.queue = o.Queue
+	s.Owner.(*subState).cfg.CompareAndSwap(cfg, &now) // unless it has been altered meanwhile
+	return &now
+}
+
+// deadLetter puts a copy that its destination has refused on the dead-letter queue.
+func (c *copier) deadLetter(refusal mqi.RC, to mover.Destination, head *msghead.Head, body []byte) mqi.RC {
+	m, qm := c.m, cmp.Or(to.QMgr, c.m.opt.Name)
+	dead, deadBody := m.deadLetter(refusal, to.Queue, qm, head, body)
+	rc := m.putAs(c.u, m.QmgrDef().Get("DEADQ"), "", dead, deadBody)
+	if rc == 0 && c.attempt != nil {
+		c.attempt.deadLettered = mqi.E("MQPUT", to.Queue+" at "+qm, refusal)
+	}
+	return rc
+}
+
+// waiter returns the publisher if it can wait for the full queue of a copy, and otherwise nil.
+func (c *copier) waiter() *Conn {
+	if c.publisher != nil && c.publisher.opt.WaitsFor != nil {
+		return c.publisher
+	}
+	return nil
+}
+
+// judge decides whether a mover's publication waits for a copy whose put has ended with rc. mustWait returns the answer.
+func (c *copier) judge(to mover.Destination, rc mqi.RC, head *msghead.Head, body []byte) {
+	a, publisher := c.attempt, c.publisher
+	received := a != nil && a.blockages != nil
+	if received && rc == 0 {
+		a.blockages.Accepted(to)
+	}
+	if rc == 0 || !received && c.waiter() == nil {
+		return
+	}
+	put := mover.FailedPut{To: to, Reason: rc}
+	if mover.Full(rc) && publisher.awaitedCopy != nil { // the copy's own streaming copy was published
+		put = *publisher.awaitedCopy
+	} else if mover.Full(rc) {
+		if r, rc := c.m.resolveMessage(&uow{}, to.QMgr, to.Queue, head, body); rc == 0 {
+			length := int(index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body)))
+			r.withStreamingCopy(c.m, length).describeFull(&put, length, publisher.work)
+		}
+	}
+	if received {
+		a.verdict, a.refuser = a.blockages.Judge(put, a.exhausted, c.m.opt.Clock.Now()), to
+	} else if put.CopyWaits || publisher.opt.WaitsFor(put) {
+		put.CopyWaits, c.congested = true, true
+		publisher.awaitedCopy = &put
+	}
+}
+
+// mustWait reports whether a copy's refusal fails the whole publication, because its publisher will repeat it.
+func (c *copier) mustWait(rc mqi.RC) bool {
+	if c.waitsForGroup && mover.Classify(rc) == mover.Outage {
+		return true
+	}
+	return rc != 0 && (c.congested || c.attempt != nil && c.attempt.verdict != mover.GiveUp)
+}
+
+func (c *copier) traceSource(p *publication, s *pubsub.Sub) traceSource {
+	return traceSource{conn: c.publisher, topic: p.topic, subscription: objectName(s)}
+}
+
+func (c *copier) traceRefused(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, rc mqi.RC) {
+	from := c.traceSource(p, s)
+	c.m.tracer.refusedCopy(c.dry, *from.describe(&trace.Event{Queue: cfg.dest}), "subscription "+ShownSub(objectName(s)), &p.head.MD, rc)
+	if c.dry == nil {
+		from.opened = cfg.dest
+		c.m.tracer.refusedSampled(from, cfg.queue, c.head, body, rc)
+	}
+}

@@ -1,0 +1,126 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
+	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
+)
+
+// publication is a message on its way to subscribers. A retained one lives until its unit of work commits, so whatever lasts only for
+// the put belongs in copier.
+type publication struct {
+	m        *Manager
+	topic    string
+	head     *msghead.Head // complete; copies differ in context, priority, CorrelId
+	body     []byte
+	opts     int32 // MQPMO_*
+	level    uint8 // PubLevel
+	owner    uint32
+	named    int32  // see javaTopic
+	conn     string // the identifier of the publisher's connection, for NOT_OWN_SUBS
+	rule     string // PMSGDLV or NPMSGDLV of the topic
+	useDLQ   bool
+	retained bool // from the store of retained publications
+	lent     bool // body is the caller's again after the call; see kept
+	clears   bool // see TopicMessage.Retain
+
+	arrival *arrival      // nil if it was published here
+	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
+
+	record   *record.Record     // of a retained publication, if other queue managers may see it
+	compared pubsub.RetainedRef // see retain.Change
+	owed     []pubsub.Peer      // get it from the retained publications, in place of a copy
+
+	choose *selector.Message // made when the first selector asks for it
+	beside []byte            // properties of copies without user data
+	spare  []byte            // buffer for beside, from a publication whose copies have been encoded
+}
+
+func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *publication {
+	return &publication{m: m, topic: topic, head: head, body: body, level: pubsub.MaxSubLevel}
+}
+
+func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
+
+func (p *publication) held() bool { return p.arrival != nil && p.arrival.held }
+
+// requires reports whether the publication fails if a subscription cannot have its copy.
+func (p *publication) requires(s *pubsub.Sub) bool {
+	return p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable && !cfgOf(s).inbox
+}
+
+// deadLetters reports whether a copy that cannot be put goes to the dead-letter queue.
+func (p *publication) deadLetters() bool {
+	useDLQ := p.useDLQ
+	if p.rule == "" && p.retained { // one from the store has no rule of its own, and few copies need the topic's
+		useDLQ = p.m.subs.tree.Resolve(p.topic, pubsub.USEDLQ) == "YES"
+	}
+	return useDLQ && !objdef.Blank(p.m.QmgrDef().Get("DEADQ"))
+}
+
+// setDeliveryRule takes from the topic what is to happen when a copy cannot be put.
+func (p *publication) setDeliveryRule(attrs *pubsub.Attrs) {
+	p.useDLQ, p.rule = attrs[pubsub.USEDLQ] == "YES", attrs[pubsub.NPMSGDLV]
+	if p.persistent() {
+		p.rule = attrs[pubsub.PMSGDLV]
+	}
+}
+
+// selected reports whether a selector lets the publication through.
+func (p *publication) selected(sel *selector.Selector) bool {
+	return sel == nil || sel.Matches(p.selectable())
+}
+
+func (p *publication) selectable() selector.Properties {
+	if p.choose == nil {
+		p.choose = &selector.Message{MD: &p.head.MD, Props: p.properties()}
+	}
+	return p.choose
+}
+
+// candidates appends the subscriptions that match the topic, without most of those whose selectors exclude the
+// publication.
+func (p *publication) candidates(dst []*pubsub.Sub) []*pubsub.Sub {
+	return p.m.subs.tree.Candidates(dst, p.topic, p.selectable)
+}
+
+// copyFor writes the header of one subscription's copy to h, and returns its body.
+func (p *publication) copyFor(h *msghead.Head, cfg *subCfg) []byte {
+	*h = *p.head
+	if p.arrival != nil {
+		h.PutNanos = p.arrival.nanos
+	}
+	md := &h.MD
+	if !cfg.keepCorrel {
+		md.CorrelID = cfg.correl
+	}
+	if cfg.inbox && (p.clears || p.opts&mqi.MQPMO_RETAIN != 0) {
+		md.CorrelID[RetainedMark] = 1
+	}
+	md.UserIdentifier, md.AccountingToken, md.ApplIdentityData = cfg.user, cfg.account, cfg.applID
+	md.PutApplType, md.PutApplName = mqi.MQAT_QMGR_PUBLISH, mqi.Cut(p.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)
+	md.ApplOriginData = ""
+	if cfg.priority >= 0 {
+		md.Priority = cfg.priority
+	}
+	if p.opts&mqi.MQPMO_SUPPRESS_REPLYTO != 0 {
+		md.ReplyToQ, md.ReplyToQMgr = "", ""
+	}
+	return p.describe(h, cfg)
+}
+
+// kept is a copy's body in memory that may be kept.
+func (p *publication) kept(body []byte) []byte {
+	if !p.lent || len(body) == 0 {
+		return body
+	}
+	own := len(p.body) > 0 && &body[0] == &p.body[0]
+	p.body, p.lent = append([]byte(nil), p.body...), false
+	if own {
+		return p.body
+	}
+	return body // has a header in front, made for this copy
+}
