@@ -31,11 +31,14 @@ type unitRig struct {
 
 var errStoreRefuses = errors.New("the store refuses")
 
-func newUnitRig(t *testing.T, inGroup bool) *unitRig {
+func newUnitRig(t *testing.T, inGroup bool, change ...func(*Options)) *unitRig {
 	r := &unitRig{persistence: persistent}
 	log := changelog.New(t.TempDir(), 1<<20, testTime.UTC, func(err error) { t.Error(err) })
 	t.Cleanup(func() { _ = log.Close() })
 	r.psRig = &psRig{objRig: newObjRig(t, func(o *Options) {
+		for _, f := range change {
+			f(o)
+		}
 		o.Changes = log
 		o.Store = &faultStore{Store: o.Store, fail: func(tx *store.Tx) error {
 			definition := slices.ContainsFunc(tx.Entries(), func(e store.Entry) bool { return e.Table == store.TableObjects })
@@ -345,6 +348,32 @@ func (p unitProtocol) run(r *unitRig, w unitWork, outcome string) {
 		want := map[string]string{"backout": "shared", "refused": "shared"}[outcome]
 		if got := r.all(r.c, openFor(r.t, r.c, "SHARED", mqi.MQOO_INPUT_SHARED)); got != want {
 			r.t.Errorf("the shared queue has %q, want %q", got, cmp.Or(want, "nothing"))
+		}
+	}
+}
+
+// A member ends while a unit of work with a global clear waits for the group's decision.
+func TestRestartWithPreparedGlobalClear(t *testing.T) {
+	for outcome, want := range map[bool]string{true: "", false: "old"} {
+		dir := t.TempDir()
+		r := newUnitRig(t, true, func(o *Options) { o.Store = openTestStore(t, dir) })
+		t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
+		r.dir = dir
+		r.receive(r.c, 1, "old")
+		wantRC(t, r.c.Commit(bg), 0)
+		r.get("SHARED")
+		r.receive(r.app, 2, "")
+		r.group.refusal = &backend.Pending{Wait: func() error { return backend.ErrUnknown }}
+		wantRC(t, r.app.Commit(bg), mqi.MQRC_CALL_INTERRUPTED)
+		r.restart(store.Preempt)
+		var committed []string
+		if outcome {
+			committed = []string{r.m.xa.waiting()[0].xid.Global}
+		}
+		wantRC(t, r.m.ResolveShared(committed), 0)
+		queue, _ := r.managed(r.c, "t", 0)
+		if got := r.all(r.c, queue); got != want || len(r.m.Transactions()) > 0 {
+			t.Errorf("committed %t: retained %q, want %q; prepared: %v", outcome, got, want, r.m.Transactions())
 		}
 	}
 }

@@ -214,6 +214,10 @@ func (s *xaState) revive(b *branch) error {
 		if p == nil {
 			continue
 		}
+		if op.Head == nil { // a global clear has no copies. Its version is not stored, so it clears only here
+			op.Publication = nil
+			continue
+		}
 		head, err := msghead.Decode(op.Head)
 		if err != nil {
 			return fmt.Errorf("%w: retained publication on %q: %w", errXARecord, mqi.Cut(op.Topic, 100), err)
