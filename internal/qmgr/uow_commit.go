@@ -52,7 +52,7 @@ func (m *Manager) makeDurable(u *uow) (bool, error) {
 func (m *Manager) submit(u *uow) store.Ticket {
 	u.ended = true
 	if u.empty() {
-		u.recordDiscards(m)
+		u.settle(m, unitCommitted) // it may have discards, or copies that the group has committed
 		return nil
 	}
 	handed := false

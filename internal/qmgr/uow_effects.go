@@ -185,12 +185,17 @@ func (u *uow) reveal(m *Manager) {
 	if m.hasShared(u) { // the group has committed the other shared work
 		m.commitLateCopies(u)
 	}
+	for _, e := range u.discards {
+		m.Discarded(e)
+	}
+	if len(u.puts)+len(u.gets)+len(u.sent) == 0 { // such as a publication without subscribers
+		return
+	}
 	now := m.opt.Clock.Now()
 	if len(u.sent) > 0 {
 		countCopies(u.sent, now)
 		m.totals.delivered.Add(uint64(len(u.sent)))
 	}
-	u.recordDiscards(m)
 	m.tracer.outcome(trace.Commit, u.gets, u.puts)
 	m.notifyObservers(u)
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
@@ -198,13 +203,6 @@ func (u *uow) reveal(m *Manager) {
 	if late.Len() > 0 {
 		m.removeLate(new(late)) // the copy keeps late on the stack in the usual case
 	}
-}
-
-func (u *uow) recordDiscards(m *Manager) {
-	for _, e := range u.discards {
-		m.Discarded(e)
-	}
-	u.discards = nil
 }
 
 // revealAll goes on when something panics: what is durable is not to stay hidden.

@@ -377,3 +377,17 @@ func TestRestartWithPreparedGlobalClear(t *testing.T) {
 		}
 	}
 }
+
+// A unit of work whose only messages are shared has nothing to write locally, and still counts its copies.
+func TestCopyOnSharedQueueIsCounted(t *testing.T) {
+	r := newUnitRig(t, true)
+	r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(SHARED)")
+	r.pub("t", "at once", 0)
+	r.publish("committed", 0)
+	wantRC(t, r.app.Commit(bg), 0)
+	r.publish("backed out", 0)
+	wantRC(t, r.app.Backout(bg), 0)
+	if got := r.state(); got != "NUMMSGS=2" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -124,7 +124,7 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		return XARBRollback
 	case u == nil || u.empty():
 		if u != nil {
-			u.recordDiscards(m)
+			u.settle(m, unitCommitted)
 		}
 		m.xa.release(b, 0)
 		return XAReadOnly
