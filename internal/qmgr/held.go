@@ -23,17 +23,20 @@ func (c *Conn) Hold(name string, state StateEntry) error {
 	}
 	defer c.verb.Unlock()
 	u := cmp.Or(c.endWork(), &uow{})
+	err := u.lost.err()
 	if c.m.hasShared(u) {
+		err = errSharedPrepare
+	}
+	if err != nil {
 		c.m.withdraw(u)
-		return errSharedPrepare
+		return err
 	}
 	next := &branch{born: u.born, since: c.m.opt.Clock.Now(), prepared: new(u.effects)}
-	next.prepared.retained = nil
 	tx := u.tx.TakePuts()
 	// Shrink lets a small record use the reserve of a full disk, so that a channel can drain the queue that filled it.
 	tx.Shrink(store.TableChannels, []byte(heldPrefix+name), next.encode(branchPrepared))
 	state.addTo(&tx)
-	err := c.m.replaceHeld(name, tx, true, next)
+	err = c.m.replaceHeld(name, tx, true, next)
 	if err != nil {
 		c.m.withdraw(u)
 	}
@@ -86,6 +89,9 @@ func (m *Manager) loadHeld(wanted map[msgRef]awaited) error {
 		b, puts, gets, err := decodeBranch(XID{Global: name}.key(), v)
 		if err != nil || b.prepared == nil {
 			return fmt.Errorf("channel %s: %w", name, errXARecord)
+		}
+		if err := m.xa.revive(b); err != nil {
+			return fmt.Errorf("channel %s: %w", name, err)
 		}
 		m.xa.held.Store(name, b)
 		m.awaitMessages(wanted, b, puts, gets)

@@ -269,15 +269,13 @@ var unitWorks = []unitWork{
 	{name: "retained",
 		before:    func(r *unitRig) { r.pub("t", "old", mqi.MQPMO_RETAIN, persistent) },
 		work:      func(r *unitRig) { r.publish("new", mqi.MQPMO_RETAIN) },
-		committed: "retained=new", backedOut: "retained=old", refused: "retained=old",
-		except: map[string]string{"held/commit": "retained=old", "held/retry": "retained=old"}},
+		committed: "retained=new", backedOut: "retained=old", refused: "retained=old"},
 	{name: "late copy",
 		work: func(r *unitRig) {
 			r.publish("new", mqi.MQPMO_RETAIN)
 			r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(DEPTH)")
 		},
-		committed: "DEPTH=new triggered=DEPTH NOTRIGGER=DEPTH NUMMSGS=1 retained=new",
-		except:    map[string]string{"held/commit": "", "held/retry": ""}},
+		committed: "DEPTH=new triggered=DEPTH NOTRIGGER=DEPTH NUMMSGS=1 retained=new"},
 	{name: "discard",
 		work: func(r *unitRig) {
 			r.put(r.app, "OUT", "m", syncPut)
@@ -290,8 +288,7 @@ var unitWorks = []unitWork{
 			wantRC(r.t, r.c.Commit(bg), 0)
 		},
 		work:      func(r *unitRig) { r.receive(r.app, 2, "") },
-		committed: "logged=t by QM2", backedOut: "retained=old", refused: "retained=old",
-		except: map[string]string{"held/commit": "retained=old", "held/retry": "retained=old"}},
+		committed: "logged=t by QM2", backedOut: "retained=old", refused: "retained=old"},
 }
 
 // The same work has the same effects, whichever protocol commits it, backs it out or fails to write it.
@@ -389,5 +386,38 @@ func TestCopyOnSharedQueueIsCounted(t *testing.T) {
 	wantRC(t, r.app.Backout(bg), 0)
 	if got := r.state(); got != "NUMMSGS=2" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// No protocol commits or prepares a unit of work from which a failed asynchronous put is missing.
+func TestNoWayCommitsWithoutLostPut(t *testing.T) {
+	for _, p := range unitProtocols() {
+		p.refuse = func(r *unitRig) {
+			full := openFor(r.t, r.app, "IN", mqi.MQOO_OUTPUT)
+			_, err := tryPut(r.app, full, "lost", syncPut|mqi.MQPMO_ASYNC_RESPONSE, persistent)
+			wantRC(r.t, err, mqi.MQRC_Q_FULL)
+		}
+		t.Run(p.name, func(t *testing.T) {
+			r := newUnitRig(t, p.inGroup)
+			r.ok("ALTER QLOCAL(IN) MAXDEPTH(0)")
+			p.run(r, unitWork{work: func(r *unitRig) { r.put(r.app, "OUT", "m", syncPut) }}, "refused")
+			if got := r.state(); got != "" {
+				t.Errorf("got %q", got)
+			}
+		})
+	}
+}
+
+func TestHeldUnitKeepsRetainedPublicationAcrossRestart(t *testing.T) {
+	r := newPSBoltRig(t)
+	state := StateEntry{Table: store.TableChannels, Key: []byte("state")}
+	r.pub("t", "new", syncPut|mqi.MQPMO_RETAIN, persistent)
+	wantRC(t, r.c.Hold("C", state), 0)
+	r.restart(store.Preempt)
+	before, _ := r.managed(r.c, "t", 0)
+	wantRC(t, r.m.ResolveHeld("C", true, state), 0)
+	after, _ := r.managed(r.c, "t", 0)
+	if got := r.all(r.c, before) + " " + r.all(r.c, after); got != "new new" {
+		t.Errorf("the subscriptions got %q", got)
 	}
 }
