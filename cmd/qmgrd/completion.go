@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -64,6 +65,12 @@ func managerNames(c *cobra.Command, prefix string) []string {
 		return nil
 	}
 	names, _ := paths.List(dir) // completion has no way to report an error
+	if contexts.Selects(prefix) {
+		names, _ = contexts.Names()
+		for i, name := range names {
+			names[i] = "@" + name
+		}
+	}
 	return withPrefix(names, prefix)
 }
 
@@ -77,7 +84,12 @@ func queueNames(c *cobra.Command, qm, prefix string) (names []string) {
 	if !local {
 		return nil
 	}
-	cl, err := cli.Connect(dir, qm)
+	if contexts.Selects(qm) {
+		if selected, err := contexts.Load(qm); err != nil || selected.Prompts() {
+			return nil
+		}
+	}
+	cl, err := cli.Reach(dir, qm)
 	if err != nil {
 		return nil
 	}

@@ -73,6 +73,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		configure.DiffCommand(e),
 		configure.FlowCommand(e),
 		configure.UserCommand(e),
+		configure.ContextCommand(e),
 		configure.SetmqautCommand(e),
 		configure.DspmqautCommand(e),
 	)

@@ -36,7 +36,7 @@ const shellHelp = `\dq[+] [NAME]              list the queues with their depth; 
 \tree [TOPIC]              show the largest branches, and what keeps them
 \explain QUEUE|--topic STR show what a put would do, as qmgrd explain does
 \network [SECONDS]         draw the other queue managers, with their problems
-\connect QM                switch to another local queue manager
+\connect QM                switch to another local queue manager, or to @CONTEXT
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
 \q                         quit

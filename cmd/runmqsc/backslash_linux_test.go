@@ -74,7 +74,7 @@ func TestHintNamesTheObjectInAnotherCase(t *testing.T) {
 	s := startShell(t, nil, nil)
 	var hints strings.Builder
 	session := &session{f: &flags{data: s.dir, qmgr: "QM1"}, err: &hints}
-	if err := session.open(); err != nil {
+	if err := session.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	defer session.door.close()

@@ -22,7 +22,7 @@ func realSession(t testing.TB) (*session, *testnet.Node) {
 
 func sessionWith(t testing.TB, n *testnet.Node) *session {
 	s := &session{f: &flags{data: n.DataDir, qmgr: n.Name}}
-	if err := s.open(); err != nil {
+	if err := s.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.door.close)

@@ -1,15 +1,15 @@
 package main
 
-// The manager's local socket, as a client sees it.
+// The manager's local socket or HTTPS port, as a client sees it.
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +35,7 @@ func (e *refusedError) Error() string { return e.text }
 type door struct {
 	socket, qmgr string
 	target       string // in indirect mode, the queue manager that runs the commands
+	context      string // @NAME, if the queue manager is reached through its HTTPS port
 	client       *adminsock.Client
 }
 
@@ -48,6 +49,9 @@ func (d *door) close()                      { d.client.Close() }
 
 // probe implements scriptDoor.
 func (d *door) probe(ctx context.Context) error {
+	if d.context != "" {
+		return d.probeLogin(ctx)
+	}
 	conn, err := paths.DialSocket(ctx, d.socket)
 	if err != nil {
 		return err
@@ -63,10 +67,17 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	guard := newGuard(d.indirect(query, wait), func() { cancel(errNoReply) })
 	defer guard.stop()
 
-	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr), Query: query,
-		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(in))})
+	request := adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr), Query: query,
+		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(in)),
+		IfBroken: "commands without a reply may have run"}
+	if _, whole := in.(*strings.Reader); whole && d.context != "" {
+		if err := sendWhole(&request); err != nil {
+			return mqsc.Result{}, err
+		}
+	}
+	resp, err := d.client.Do(ctx, request)
 	if err != nil {
-		return mqsc.Result{}, because(ctx, err)
+		return mqsc.Result{}, because(ctx, refusedLogin(err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -86,13 +97,21 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 func (d *door) fetch(ctx context.Context, request adminsock.Request, result any) error {
 	resp, err := d.client.Do(ctx, request)
 	if err != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
+		return d.unanswered(ctx, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		return refusal(resp)
 	}
-	return json.NewDecoder(resp.Body).Decode(result)
+	return adminsock.Decode(resp.Body, result)
+}
+
+// unanswered describes a request that got no response.
+func (d *door) unanswered(ctx context.Context, err error) error {
+	if d.context == "" {
+		err = fmt.Errorf("queue manager %s is not available", d.qmgr)
+	}
+	return cmp.Or(ctx.Err(), err)
 }
 
 // because prefers the reason of a cancelled context to what the transport makes of it.

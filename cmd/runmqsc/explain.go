@@ -62,9 +62,9 @@ func explainQuery(arg string) (url.Values, error) {
 }
 
 func (s *session) explain(ctx context.Context, arg string) error {
-	d, ok := s.door.(*door)
-	if !ok || d.target != "" {
-		return errors.New(`\explain needs a local queue manager`)
+	d, err := s.direct("explain")
+	if err != nil {
+		return err
 	}
 	query, err := explainQuery(arg)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 )
 
 // maxWait is the greatest value of -w, in seconds.
@@ -63,10 +65,13 @@ Options:
   --version   print the version
 
 The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
+@NAME selects a context, which reaches a queue manager on another machine with all the
+shell's features; see qmgrd context --help.
 Not supported: -n and -x.
 
 Examples:
   runmqsc QM1
+  runmqsc @prod
   runmqsc -f config.mqsc QM1
   runmqsc --command 'DEFINE QLOCAL(ORDERS)' QM1
   echo 'DISPLAY QLOCAL(*) CURDEPTH' | runmqsc --hide-system QM1
@@ -231,6 +236,8 @@ func (f *flags) check() error {
 		return nil
 	}
 	switch {
+	case contexts.Selects(f.qmgr) && (f.client || f.gateway != "" || f.data != ""):
+		return fmt.Errorf("-c, -m and --data cannot be combined with the context %s", f.qmgr)
 	case f.gateway != "" && f.wait == 0:
 		return errors.New("-m needs -w")
 	case f.client && f.wait != 0:

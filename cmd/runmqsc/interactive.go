@@ -111,7 +111,12 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 func (s *session) typed(ctx context.Context, tt lineReader, lines []string, total mqsc.Result) mqsc.Result {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
-	return s.send(ctx, tt, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), total)
+	var script strings.Builder
+	if _, err := io.Copy(&script, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n"))); err != nil {
+		fmt.Fprintf(s.err, "runmqsc: %v\n", err)
+		return total.Add(mqsc.Result{Commands: 1, Failed: 1})
+	}
+	return s.send(ctx, tt, strings.NewReader(script.String()), total)
 }
 
 // send runs a script. The end of ctx ends the wait for its replies, and the session if more pasted commands would follow.
@@ -185,7 +190,7 @@ func (s *session) prompt() string {
 func (s *session) insert(name string) string {
 	switch name {
 	case "QMNAME":
-		return s.qmgr
+		return s.qmgr + s.context()
 	case "MQ_HOST_NAME":
 		host, err := os.Hostname()
 		if err != nil {

@@ -49,8 +49,8 @@ func (s *session) list(ctx context.Context, name, arg string) error {
 	} else if strings.ContainsAny(arg, " '") {
 		return fmt.Errorf(`\%s takes one name, which may end with *`, name)
 	}
-	if d, isLocal := s.door.(*door); !isLocal || d.target != "" {
-		return fmt.Errorf(`\%s needs a local queue manager`, name)
+	if _, err := s.direct(name); err != nil {
+		return err
 	}
 	var rows, proxies []map[string]any
 	for _, pattern := range patterns {

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -16,17 +15,18 @@ import (
 )
 
 func (s *session) network(ctx context.Context, seconds string) error {
-	d, ok := s.door.(*door)
-	if !ok || d.target != "" {
-		return errors.New(`\network needs a local queue manager`)
+	d, err := s.direct("network")
+	if err != nil {
+		return err
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	var view netview.View
-	request := adminsock.Request{Method: http.MethodPost, Path: "/qmgrd/network", Query: url.Values{"wait": {seconds}}}
+	request := adminsock.Request{Method: http.MethodPost, Path: "/qmgrd/network", Query: url.Values{"wait": {seconds}},
+		IfBroken: adminsock.Unchanged}
 	if err := d.fetch(ctx, request, &view); err != nil {
 		return fmt.Errorf(`\network: %w`, err)
 	}
-	_, err := fmt.Fprint(s.out, view.Text(s.width()))
+	_, err = fmt.Fprint(s.out, view.Text(s.width()))
 	return err
 }

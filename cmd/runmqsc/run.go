@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/ctxio"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
@@ -90,7 +91,7 @@ func (s *session) run(ctx context.Context) int {
 	if s.f.verify {
 		return s.verify(ctx)
 	}
-	if err := s.open(); err != nil {
+	if err := s.open(ctx); err != nil {
 		return s.refuse(err.Error())
 	}
 	defer func() { s.door.close() }() // \connect replaces it
@@ -128,7 +129,10 @@ func (s *session) input(ctx context.Context) io.Reader {
 }
 
 // open chooses the door.
-func (s *session) open() error {
+func (s *session) open(ctx context.Context) error {
+	if contexts.Selects(s.f.qmgr) {
+		return s.openContext(ctx)
+	}
 	if s.f.client {
 		return s.openClient()
 	}
@@ -213,6 +217,9 @@ func (s *session) unavailable(err error) int {
 		m.ID = "AMQ8135E"
 	case errors.As(err, &no) && no.id != "":
 		m.ID = no.id
+	}
+	if no != nil && no.id == "" && s.context() != "" {
+		no.id = m.ID
 	}
 	if s.f.json && no != nil && no.id != "" {
 		return s.broken(err)

@@ -5,7 +5,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -45,12 +44,12 @@ func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel,
 	}
 	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/topics", Query: query})
 	if err != nil {
-		return level, cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
+		return level, d.unanswered(ctx, err)
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		err = json.NewDecoder(resp.Body).Decode(&level)
+		err = adminsock.Decode(resp.Body, &level)
 		return level, err
 	case http.StatusNotFound:
 		return level, errNoTopic
@@ -60,9 +59,9 @@ func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel,
 
 // tree shows the branch at a topic string, which may be quoted and may end in /#. Without one it shows the whole tree.
 func (s *session) tree(ctx context.Context, arg string) error {
-	d, ok := s.door.(*door)
-	if !ok || d.target != "" {
-		return errors.New(`\tree needs a local queue manager; use DISPLAY TPSTATUS`)
+	d, err := s.direct("tree")
+	if err != nil {
+		return fmt.Errorf("%w; or use DISPLAY TPSTATUS", err)
 	}
 	if inner, quoted := strings.CutPrefix(arg, "'"); quoted { // Tab leaves the quote open after a topic that has children
 		arg = strings.NewReplacer("''", "'", "'", "").Replace(inner)

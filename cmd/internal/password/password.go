@@ -1,4 +1,4 @@
-// Package password reads a password from a terminal without showing it.
+// Package password reads a password from a file, or from a terminal without showing it.
 package password
 
 import (

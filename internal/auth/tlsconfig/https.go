@@ -4,18 +4,17 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 )
 
 const (
@@ -41,9 +40,7 @@ func (k *Keys) HTTPS(fallback func() (*tls.Certificate, error)) *tls.Config {
 }
 
 // Fingerprint is the SHA-256 of a certificate, as openssl and browsers show it.
-func Fingerprint(cert *tls.Certificate) string {
-	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(cert.Certificate[0])), " ", ":")
-}
+func Fingerprint(cert *tls.Certificate) string { return keyfile.Fingerprint(cert.Certificate[0]) }
 
 // SelfSigned returns the certificate in tls.crt and tls.key of dir. If that is missing, damaged or close to expiry,
 // it creates one for the given host names and addresses.

@@ -1,8 +1,9 @@
-// Package adminsock is the HTTP client of a queue manager's Unix socket.
+// Package adminsock is the HTTP client of a queue manager's Unix socket, and of its HTTPS port.
 package adminsock
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -20,6 +21,7 @@ type Client struct {
 	User, Password string
 
 	http http.Client
+	link *link // nil for a socket
 }
 
 type dialFunc func(ctx context.Context, socket string) (net.Conn, error)
@@ -65,7 +67,12 @@ type Request struct {
 	Query       url.Values
 	ContentType string
 	Body        io.Reader
+	// IfBroken says what became of a request other than GET whose link to an HTTPS port broke. By default, a change may have been made.
+	IfBroken string
 }
+
+// Unchanged is Request.IfBroken for a request that changes nothing.
+const Unchanged = "nothing was changed"
 
 // MQSCPath is the path that runs commands and scripts.
 func MQSCPath(qm string) string {
@@ -75,7 +82,21 @@ func MQSCPath(qm string) string {
 // Do sends a request and returns the response, whatever its status. Only ctx limits the wait, because a script or a get may
 // take any time.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, r.Method, "http://qmgrd"+r.Path, r.Body)
+	if c.Remote() {
+		return c.doHTTPS(ctx, r)
+	}
+	req, err := newRequest(ctx, "http://qmgrd", r)
+	if err != nil {
+		return nil, err
+	}
+	if c.User != "" {
+		req.SetBasicAuth(c.User, c.Password)
+	}
+	return c.http.Do(req)
+}
+
+func newRequest(ctx context.Context, server string, r Request) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, r.Method, server+r.Path, r.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -84,13 +105,19 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if r.ContentType != "" {
 		req.Header.Set("Content-Type", r.ContentType)
 	}
-	if c.User != "" {
-		req.SetBasicAuth(c.User, c.Password)
-	}
 	if r.Body != nil && req.GetBody == nil {
 		req = streamed(req)
 	}
-	return c.http.Do(req)
+	return req, nil
+}
+
+// Decode reads a JSON reply to its end, so that its connection serves the next request.
+func Decode(body io.Reader, reply any) error {
+	if err := json.NewDecoder(body).Decode(reply); err != nil {
+		return err
+	}
+	_, _ = io.Copy(io.Discard, io.LimitReader(body, maxRefusal)) // the reply is complete
+	return nil
 }
 
 // Close closes the idle connections.

@@ -2,6 +2,7 @@ package adminsock
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -30,6 +31,14 @@ func (c *watchedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// watched returns the connection below any layers of TLS.
+func watched(conn net.Conn) *watchedConn {
+	if secure, ok := conn.(*tls.Conn); ok {
+		return watched(secure.NetConn())
+	}
+	return conn.(*watchedConn)
+}
+
 // streamed prepares a request whose body may wait for input. The body ends with the connection, because net/http reports a
 // failure or a cancellation only after its read of the body has returned.
 func streamed(req *http.Request) *http.Request {
@@ -39,7 +48,7 @@ func streamed(req *http.Request) *http.Request {
 		io.Closer
 	}{source, source}
 	req = req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
-		body.Reader = ctxio.NewReader(got.Conn.(*watchedConn).open, source)
+		body.Reader = ctxio.NewReader(watched(got.Conn).open, source)
 	}}))
 	req.Body = body
 	req.ContentLength = -1 // send the header before the first byte is there

@@ -126,6 +126,10 @@ func ValidName(qm string) error {
 	if qm == "" {
 		return errors.New("queue manager name is empty")
 	}
+	if qm[0] == '@' {
+		return fmt.Errorf("%.60q names a context, but this needs the name of a queue manager on this machine; "+
+			"qmgrd help docs/remote.md lists where a context can be used", qm)
+	}
 	if len(qm) > MaxQMName {
 		return fmt.Errorf("queue manager name %.60q has %d characters, at most %d are allowed", qm, len(qm), MaxQMName)
 	}

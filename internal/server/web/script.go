@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"mime"
@@ -18,6 +19,9 @@ import (
 // scriptPart is the name of the form part that holds the script.
 const scriptPart = "script"
 
+// maxWholeScript is the length of the longest script that is read before it runs.
+const maxWholeScript = 64 << 10
+
 // postMQSC takes one command as JSON, or a script as text or as a part of a form.
 func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	if _, ok := r.Header[http.CanonicalHeaderKey("ibm-mq-rest-csrf-token")]; !ok {
@@ -30,7 +34,7 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	}
 	switch typ {
 	case "text/plain":
-		return s.runScript(w, r, r.Body)
+		return s.runText(w, r)
 	case "multipart/form-data":
 		return s.runForm(w, r, params["boundary"])
 	case "application/json":
@@ -39,8 +43,20 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	return exchange.Refuse("MQWB9114E", "content type %s is not supported for this path", exchange.Clip(typ))
 }
 
-// runScript runs a script as it arrives and sends its report as it comes to be.
-func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Reader) error {
+// runText reads a short script of known length before it replies. A connection over TLS can then serve the next request.
+func (s *Server) runText(w http.ResponseWriter, r *http.Request) error {
+	if r.TLS == nil || r.ContentLength <= 0 || r.ContentLength > maxWholeScript {
+		return s.runScript(w, r, r.Body, false)
+	}
+	script, err := io.ReadAll(r.Body)
+	if err != nil {
+		return exchange.Refuse("MQWB9103E", "the script cannot be read: %v", err)
+	}
+	return s.runScript(w, r, bytes.NewReader(script), true)
+}
+
+// runScript runs a script as it arrives and sends its report as it comes to be. whole says that the request has been read to its end.
+func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Reader, whole bool) error {
 	o, err := mqsc.OptionsOf(r.URL.Query())
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
@@ -55,18 +71,26 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	if err != nil {
 		return err
 	}
-	out, err := exchange.NewStream(w)
-	if err != nil {
-		return err
+	out := exchange.NewReplyStream(w)
+	if !whole {
+		if out, err = exchange.NewStream(w); err != nil {
+			return err
+		}
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("Trailer", mqsc.TrailerNames)
 	w.WriteHeader(http.StatusOK)
-	exchange.AllowIdle(r) // somebody may be typing
-	defer exchange.EndReads(w, s.ending)()
-	defer exchange.EndReads(w, c.Done())() // STOP CONN
 	ctx, finished := r.Context(), func() {}
+	if whole {
+		var stop func()
+		ctx, stop = exchange.Until(ctx, s.ending, c.Done())
+		defer stop()
+	} else {
+		exchange.AllowIdle(r) // somebody may be typing
+		defer exchange.EndReads(w, s.ending)()
+		defer exchange.EndReads(w, c.Done())() // STOP CONN
+	}
 	if s.opt.FlowAdmin != nil {
 		ctx, finished = s.opt.FlowAdmin.BeginScript(ctx)
 	}
@@ -113,5 +137,5 @@ func (s *Server) runForm(w http.ResponseWriter, r *http.Request, boundary string
 		return exchange.Refuse("MQWB9110E", "part %q: SRCFILE attachments are not supported here; this request "+
 			"accepts only the part %s", p.FormName(), scriptPart)
 	}
-	return s.runScript(w, r, p)
+	return s.runScript(w, r, p, false)
 }

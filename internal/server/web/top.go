@@ -51,6 +51,9 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Network != nil { // these have findings of their own
 		t.Channels = append(t.Channels, s.opt.Network.PortChannels()...)
 	}
+	if r.TLS != nil && r.Header.Get("Accept-Encoding") == "gzip" && r.URL.Query().Has("known") {
+		return exchange.WriteCompressedJSON(w, &t) // TCP needs a round trip for each doubling of a reply
+	}
 	exchange.WriteJSON(w, http.StatusOK, &t)
 	return nil
 }

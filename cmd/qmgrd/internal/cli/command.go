@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -19,16 +20,19 @@ func DataDir(c *cobra.Command) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if qm := c.Flags().Arg(0); flag != "" && contexts.Selects(qm) {
+		return "", fmt.Errorf("--data cannot be combined with the context %s, which has no data directory", qm)
+	}
 	return paths.DataDir(flag)
 }
 
-// ClientOf is Connect for a queue manager in the directory of --data.
+// ClientOf is Reach for a queue manager in the directory of --data.
 func ClientOf(c *cobra.Command, qm string) (*api.Client, error) {
 	dir, err := DataDir(c)
 	if err != nil {
 		return nil, err
 	}
-	return Connect(dir, qm)
+	return Reach(dir, qm)
 }
 
 // InDataDir adapts a command whose first argument is a queue manager.
@@ -56,7 +60,7 @@ func ArgsOf(use string) cobra.PositionalArgs {
 		}
 	}
 	return func(c *cobra.Command, args []string) error {
-		usage := "usage: qmgrd " + use + " (flags: qmgrd " + c.Name() + " --help)"
+		usage := "usage: " + c.Parent().CommandPath() + " " + use + " (flags: " + c.CommandPath() + " --help)"
 		switch {
 		case len(args) < len(need):
 			return fmt.Errorf("%s is missing; %s", strings.Join(need[len(args):], " and "), usage)

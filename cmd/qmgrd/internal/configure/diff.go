@@ -68,7 +68,7 @@ func predict(e *cli.Env, dir, qm string, drift bool, files []string) (*diff.Repo
 	if err != nil {
 		return nil, err
 	}
-	cl, err := cli.Connect(dir, qm)
+	cl, err := cli.Reach(dir, qm)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func ExportCommand(e *cli.Env) *cobra.Command {
 }
 
 func exportScript(e *cli.Env, dir, qm string, all, mqOnly bool, file string) error {
-	cl, err := cli.Connect(dir, qm)
+	cl, err := cli.Reach(dir, qm)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ var ccdtOmitted = map[string]string{"comphdr": "NONE", "compmsg": "NONE", "kaint
 
 // exportCCDT writes the CLNTCONN channels as a JSON channel definition table. It holds no secrets, so the file is readable by clients.
 func exportCCDT(e *cli.Env, dir, qm, file string) error {
-	cl, err := cli.Connect(dir, qm)
+	cl, err := cli.Reach(dir, qm)
 	if err != nil {
 		return err
 	}

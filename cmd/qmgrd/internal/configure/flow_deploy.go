@@ -42,7 +42,7 @@ func flowDeployCommand(e *cli.Env) *cobra.Command {
 }
 
 func deployFlows(e *cli.Env, dir, qm string, request deploy.Request) error {
-	cl, err := cli.Connect(dir, qm)
+	cl, err := cli.Reach(dir, qm)
 	if err != nil {
 		return cli.WithCode(cli.ExitNothing, err)
 	}

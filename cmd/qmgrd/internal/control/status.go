@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
@@ -37,7 +38,11 @@ func StatusCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := statuses(e, dir, args)
+			find := statuses
+			if contexts.Selects(cmp.Or(args...)) {
+				find = remoteStatus
+			}
+			list, err := find(e, dir, args)
 			if err != nil {
 				return err
 			}
@@ -56,6 +61,16 @@ func statuses(e *cli.Env, dir string, names []string) ([]api.Status, error) {
 		return qmdir.Statuses(e.Ctx, dir)
 	}
 	st, err := qmdir.StatusOf(e.Ctx, dir, names[0])
+	return []api.Status{st}, err
+}
+
+// remoteStatus asks the queue manager of a context.
+func remoteStatus(e *cli.Env, dir string, names []string) ([]api.Status, error) {
+	cl, err := cli.Reach(dir, names[0])
+	if err != nil {
+		return nil, err
+	}
+	st, err := cl.Status(e.Ctx)
 	return []api.Status{st}, err
 }
 

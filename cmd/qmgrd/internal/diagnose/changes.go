@@ -71,11 +71,14 @@ func parseSince(text string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("--since %s: use an age such as 1h or 7d, or a time such as '2026-01-31 14:00:00'", text)
 }
 
-// readChanges reads the files. An administrator who may not open them asks the queue manager.
+// readChanges reads the files. An administrator who may not open them, or is on another machine, asks the queue manager.
 func readChanges(e *cli.Env, dataDir, qm string, q changelog.Query) (changelog.Page, error) {
-	cl, err := cli.Connect(dataDir, qm)
+	cl, err := cli.Reach(dataDir, qm)
 	if err != nil {
 		return changelog.Page{}, err
+	}
+	if cl.Remote() {
+		return cl.Changes(e.Ctx, q)
 	}
 	page, err := changelog.Read(filepath.Join(paths.Dir(paths.Locate(dataDir, qm), qm), qmdir.ErrorsDir), q)
 	if !errors.Is(err, fs.ErrPermission) {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -94,6 +96,9 @@ func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (
 	enc := json.NewEncoder(e.MessageOutput(true))
 	for first := true; ; first = false {
 		t, err := fetch(e.Ctx)
+		if errors.As(err, new(*adminsock.LinkError)) && !first && !f.once {
+			t, err = reconnect(e, err, f.interval, fetch)
+		}
 		if err != nil {
 			return err
 		}
@@ -118,4 +123,18 @@ func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (
 			return nil
 		}
 	}
+}
+
+// reconnect reports a broken link to a context, and tries until the server replies again.
+func reconnect(e *cli.Env, err error, interval time.Duration, fetch func(context.Context) (*api.Top, error)) (t *api.Top, _ error) {
+	fmt.Fprintf(e.Stderr, "warning: %s; reconnecting\n", textfile.Escape(err.Error()))
+	for errors.As(err, new(*adminsock.LinkError)) {
+		select {
+		case <-time.After(interval):
+		case <-e.Ctx.Done():
+			return nil, err
+		}
+		t, err = fetch(e.Ctx)
+	}
+	return t, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // DlqhandlerCommand returns qmgrd dlqhandler.
@@ -24,7 +25,7 @@ func DlqhandlerCommand(e *cli.Env) *cobra.Command {
 			"no messages are left to process; with WAIT(YES), the default, it waits for more.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			dir, err := cli.DataDir(c)
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}
@@ -32,7 +33,7 @@ func DlqhandlerCommand(e *cli.Env) *cobra.Command {
 			if len(args) > 1 {
 				queue = args[1]
 			}
-			return dlqhandler(e, dir, args[0], queue)
+			return dlqhandler(e, cl, queue)
 		}}
 }
 
@@ -84,7 +85,11 @@ func runmqdlq(e *cli.Env, p *cli.Parsed) error {
 	}
 	// The command line overrides INPUTQM, which the queue manager would compare with its own name.
 	e.Stdin = strings.NewReader(inputQM.ReplaceAllString(rules, "INPUTQM(' ')"))
-	return dlqhandler(e, dir, qm, queue)
+	cl, err := cli.Connect(dir, qm)
+	if err != nil {
+		return err
+	}
+	return dlqhandler(e, cl, queue)
 }
 
 var inputQM = regexp.MustCompile(`(?i)\bINPUTQM *\([^)\n]*\)`)
@@ -107,11 +112,7 @@ func readRules(in io.Reader, password bool) (string, error) {
 }
 
 // dlqhandler sends the rule table and prints what is done with each message.
-func dlqhandler(e *cli.Env, dir, qm, queue string) error {
-	cl, err := cli.Connect(dir, qm)
-	if err != nil {
-		return err
-	}
+func dlqhandler(e *cli.Env, cl *api.Client, queue string) error {
 	return cl.HandleDeadLetters(e.Ctx, queue, e.Stdin, func(text string) error {
 		_, err := fmt.Fprintln(e.Stdout, text)
 		return err

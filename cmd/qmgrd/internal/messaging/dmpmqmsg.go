@@ -190,7 +190,7 @@ func (d *messageDump) connect() (err error) {
 func (d *messageDump) askPassword() (string, error) {
 	f, ok := d.Stdin.(*os.File)
 	if !ok || !cli.IsTerminal(f) {
-		return readPassword(d.Env, "-")
+		return password.ReadFile("-", d.Env.Stdin)
 	}
 	return password.Read(f, d.Stderr, "Password: ")
 }

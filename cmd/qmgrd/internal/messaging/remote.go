@@ -1,24 +1,20 @@
 package messaging
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
-	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -30,8 +26,7 @@ type remoteFlags struct {
 	addr, channel      string
 	user, passwordFile string
 	tls                bool
-	ca, cert, key      string
-	name               string
+	contexts.TLS
 }
 
 // remote adds the flags to a command.
@@ -41,10 +36,7 @@ func (f *remoteFlags) remote(c *cobra.Command) {
 	c.Flags().StringVar(&f.user, "user", "", "with --connect: user `id` to authenticate as (CONNAUTH)")
 	c.Flags().StringVar(&f.passwordFile, "password-file", "", "with --user: `file` whose first line is the password, or - for standard input")
 	c.Flags().BoolVar(&f.tls, "tls", false, "with --connect: use TLS; the other --tls flags imply it")
-	c.Flags().StringVar(&f.ca, "tls-ca", "", "PEM `file` with trusted CA certificates (default: the system trust store)")
-	c.Flags().StringVar(&f.cert, "tls-cert", "", "PEM `file` with the client's certificate")
-	c.Flags().StringVar(&f.key, "tls-key", "", "PEM `file` with its private key (default: in --tls-cert)")
-	c.Flags().StringVar(&f.name, "tls-name", "", "`name` in the server's certificate (default: the host of --connect)")
+	cli.TLSFlags(c, &f.TLS, "--connect")
 }
 
 func (f *remoteFlags) on() bool { return f.addr != "" }
@@ -60,16 +52,19 @@ func (f *remoteFlags) check() error {
 	connect := map[bool]string{true: "yes"}
 	return errors.Join(needs("--connect", f.addr, "--channel", f.channel), needs("--channel", f.channel, "--connect", f.addr),
 		needs("--user", f.user, "--connect", f.addr), needs("--user", f.user, "--password-file", f.passwordFile),
-		needs("--password-file", f.passwordFile, "--user", f.user), needs("--tls-key", f.key, "--tls-cert", f.cert),
-		needs("--tls", f.ca+f.cert+f.name+connect[f.tls], "--connect", f.addr))
+		needs("--password-file", f.passwordFile, "--user", f.user), needs("--tls-key", f.Key, "--tls-cert", f.Cert),
+		needs("--tls", f.CA+f.Cert+f.ServerName+connect[f.tls], "--connect", f.addr))
 }
 
 // connectRemote connects to the queue manager qm; * is whichever the channel reaches.
 func connectRemote(e *cli.Env, f *remoteFlags, qm string) (*mq.Conn, error) {
+	if contexts.Selects(qm) {
+		return nil, fmt.Errorf("--connect cannot be combined with the context %s, which has its own address", qm)
+	}
 	o := mq.Options{Addr: f.addr, Channel: f.channel, QueueManager: qm, User: f.user, ApplName: "qmgrd"}
 	if f.user != "" {
 		var err error
-		if o.Password, err = readPassword(e, f.passwordFile); err != nil {
+		if o.Password, err = password.ReadFile(f.passwordFile, e.Stdin); err != nil {
 			return nil, err
 		}
 	}
@@ -86,84 +81,13 @@ func connectRemote(e *cli.Env, f *remoteFlags, qm string) (*mq.Conn, error) {
 
 // config is that of TLS, nil without.
 func (f *remoteFlags) config() (*tls.Config, error) {
-	if !f.tls && f.ca == "" && f.cert == "" && f.name == "" {
+	if !f.tls && f.CA == "" && f.Cert == "" && f.ServerName == "" {
 		return nil, nil
 	}
-	c := &tls.Config{ServerName: f.name}
-	if f.ca == "" {
+	if f.CA == "" {
 		publicroots.Install()
-	} else {
-		pem, err := keyfile.ReadPEM(f.ca, "CERTIFICATE")
-		if err != nil {
-			return nil, err
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--tls-ca %s: no PEM certificate found", f.ca)
-		}
 	}
-	if f.cert != "" {
-		key := f.key
-		if key == "" {
-			key = f.cert
-		}
-		pair, err := readKeyPair(f.cert, key)
-		if err != nil {
-			return nil, fmt.Errorf("--tls-cert %s: %w", f.cert, err)
-		}
-		c.Certificates = []tls.Certificate{pair}
-	}
-	return c, nil
-}
-
-func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := keyfile.ReadPEM(certFile, "CERTIFICATE")
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := keyfile.ReadPEM(keyFile, "PRIVATE KEY")
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
-}
-
-// mayHoldPassword accepts a private file, and mode 0440: Kubernetes gives a secret to root, and lets the pod read it by its group.
-func mayHoldPassword(mode os.FileMode) bool { return mode&0o077 == 0 || mode&^0o440 == 0 }
-
-// readPassword reads the first line of a file that is private, or is a mounted secret.
-func readPassword(e *cli.Env, name string) (string, error) {
-	in := e.Stdin
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return "", err
-		}
-		defer file.Close()
-		if st, err := file.Stat(); err == nil && st.Mode().IsRegular() && !mayHoldPassword(st.Mode().Perm()) {
-			return "", fmt.Errorf("--password-file %s: other users can read it; run chmod 600 %s, or mount the secret with mode 0440", name, name)
-		}
-		in = textfile.NewReader(file)
-	}
-	const most = 1024
-	var line []byte
-	for one := make([]byte, 1); len(line) <= most; { // not a byte of what stands behind it
-		n, err := in.Read(one)
-		if n == 0 && err == nil {
-			continue
-		}
-		if n == 0 && err != io.EOF {
-			return "", err
-		}
-		if n == 0 || one[0] == '\n' {
-			if bytes.IndexByte(line, 0) >= 0 {
-				return "", fmt.Errorf("--password-file %s: UTF-16 is read from files only; use UTF-8", name)
-			}
-			return textfile.FirstLine(line)
-		}
-		line = append(line, one[0])
-	}
-	return "", fmt.Errorf("--password-file %s: the first line is longer than %d bytes", name, most)
+	return f.Config()
 }
 
 // loopback reports whether all addresses are this machine's own.

@@ -29,6 +29,9 @@ func NewClient(qm string, socket *adminsock.Client, unreachable func(error) erro
 // Close closes the idle connections.
 func (c *Client) Close() { c.socket.Close() }
 
+// Remote reports whether the queue manager is reached through its HTTPS port.
+func (c *Client) Remote() bool { return c.socket.Remote() }
+
 // Failure is the error of a request that reached the queue manager. It wraps an *adminsock.Refusal if that gave a reason.
 type Failure struct {
 	Status int    // of the HTTP response, if it was unsuccessful
@@ -65,6 +68,12 @@ func post(path string, query url.Values, body io.Reader) adminsock.Request {
 	return adminsock.Request{Method: http.MethodPost, Path: path, Query: query, Body: body}
 }
 
+// readOnly marks a POST that changes nothing.
+func readOnly(r adminsock.Request) adminsock.Request {
+	r.IfBroken = adminsock.Unchanged
+	return r
+}
+
 // open sends a request, and returns the body of a successful response.
 func (c *Client) open(ctx context.Context, r adminsock.Request) (io.ReadCloser, error) {
 	resp, err := c.socket.Do(ctx, r)
@@ -96,18 +105,26 @@ func fetch[T any](ctx context.Context, c *Client, r adminsock.Request) (reply T,
 		return reply, err
 	}
 	defer body.Close()
-	err = json.NewDecoder(body).Decode(&reply)
+	err = adminsock.Decode(body, &reply)
 	return reply, err
 }
 
 // postJSON is fetch for a request with a JSON body.
 func postJSON[T any](ctx context.Context, c *Client, path string, request any) (reply T, err error) {
+	return fetchWith[T](ctx, c, post(path, nil, nil), request)
+}
+
+// inquire is postJSON for a request that changes nothing.
+func inquire[T any](ctx context.Context, c *Client, path string, request any) (reply T, err error) {
+	return fetchWith[T](ctx, c, readOnly(post(path, nil, nil)), request)
+}
+
+func fetchWith[T any](ctx context.Context, c *Client, r adminsock.Request, request any) (reply T, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return reply, err
 	}
-	r := post(path, nil, bytes.NewReader(body))
-	r.ContentType = "application/json"
+	r.Body, r.ContentType = bytes.NewReader(body), "application/json"
 	return fetch[T](ctx, c, r)
 }
 

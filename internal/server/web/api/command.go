@@ -66,7 +66,7 @@ func Display[T any](ctx context.Context, c *Client, command mqsc.JSONCommand) ([
 		CommandEntry
 		Parameters *T `json:"parameters"`
 	}
-	reply, err := postJSON[struct{ CommandResponse []entry }](ctx, c, adminsock.MQSCPath(c.QM), request)
+	reply, err := inquire[struct{ CommandResponse []entry }](ctx, c, adminsock.MQSCPath(c.QM), request)
 	if err != nil {
 		return nil, err
 	}

@@ -19,12 +19,12 @@ func (c *Client) Export(ctx context.Context, o export.Options) (io.ReadCloser, e
 
 // Diff reports what scripts would change.
 func (c *Client) Diff(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
-	return postJSON[*diff.Report](ctx, c, DiffPath, scripts)
+	return inquire[*diff.Report](ctx, c, DiffPath, scripts)
 }
 
 // Drift compares the queue manager with a new one that has run the scripts.
 func (c *Client) Drift(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
-	return postJSON[*diff.Report](ctx, c, DriftPath, scripts)
+	return inquire[*diff.Report](ctx, c, DriftPath, scripts)
 }
 
 // Deploy replaces message flows.

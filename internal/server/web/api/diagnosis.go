@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/url"
@@ -11,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -26,7 +26,7 @@ func (c *Client) Top(ctx context.Context, last *Top) (*Top, error) {
 	}
 	defer body.Close()
 	var t Top
-	if err := json.NewDecoder(io.LimitReader(body, topLimit)).Decode(&t); err != nil {
+	if err := adminsock.Decode(io.LimitReader(body, topLimit), &t); err != nil {
 		return nil, fmt.Errorf("queue manager %s: cannot read the reply: %w", c.QM, err)
 	}
 	t.Complete(last)
@@ -41,7 +41,7 @@ func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page
 
 // Trace returns a line for each trace.Event from now on. filter is in the form of trace.ParseFilter.
 func (c *Client) Trace(ctx context.Context, filter url.Values) (*Lines, error) {
-	return c.openLines(ctx, post(TracePath, filter, nil))
+	return c.openLines(ctx, readOnly(post(TracePath, filter, nil)))
 }
 
 // ExplainRequest describes a put or a publication that is not to happen.
@@ -74,7 +74,7 @@ func (c *Client) Route(ctx context.Context, to route.Target, seconds string) (ro
 
 // Network asks the queue managers around this one. Each has the given seconds to answer.
 func (c *Client) Network(ctx context.Context, seconds int) (*netview.View, error) {
-	return fetch[*netview.View](ctx, c, post(NetworkPath, url.Values{"wait": {fmt.Sprint(seconds)}}, nil))
+	return fetch[*netview.View](ctx, c, readOnly(post(NetworkPath, url.Values{"wait": {fmt.Sprint(seconds)}}, nil)))
 }
 
 // SecurityFindings lists the weaknesses of the configuration.

@@ -60,7 +60,9 @@ func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, re
 		r.Query.Set("count", strconv.Itoa(count))
 	}
 	acks := io.Discard
+	r.IfBroken = adminsock.Unchanged
 	if remove {
+		r.IfBroken = "only messages that were printed have been removed, and the last of them may be delivered again"
 		body, writer := io.Pipe()
 		defer writer.Close()
 		r.Query.Set("ack", "yes")

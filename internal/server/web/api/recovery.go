@@ -12,7 +12,7 @@ import (
 
 // Backup returns a backup archive. With acceptLoss, a damaged store is backed up too.
 func (c *Client) Backup(ctx context.Context, acceptLoss bool) (io.ReadCloser, error) {
-	return c.open(ctx, post(BackupPath, url.Values{"accept-loss": {fmt.Sprint(acceptLoss)}}, nil))
+	return c.open(ctx, readOnly(post(BackupPath, url.Values{"accept-loss": {fmt.Sprint(acceptLoss)}}, nil)))
 }
 
 // Transactions lists the prepared units of work, and with active also the others.

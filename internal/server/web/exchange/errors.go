@@ -1,6 +1,8 @@
 package exchange
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -143,6 +145,22 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.WriteHeader(status)
 	_, _ = w.Write(append(b, '\n')) // the reader has gone; nothing is left to tell
+}
+
+// WriteCompressedJSON writes a successful reply for a client that accepts gzip.
+func WriteCompressedJSON(w http.ResponseWriter, v any) error {
+	var body bytes.Buffer
+	zip, err := gzip.NewWriterLevel(&body, gzip.BestSpeed)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(zip).Encode(v), zip.Close()); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("Content-Encoding", "gzip")
+	_, _ = w.Write(body.Bytes()) // the reader has gone
+	return nil
 }
 
 // ErrModel is why nothing is put to a model queue here.

@@ -2,8 +2,10 @@ package exchange
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"net/http"
+	"sync"
 )
 
 // Stream is a response that is sent piece by piece.
@@ -22,6 +24,29 @@ func NewStream(w http.ResponseWriter) (*Stream, error) {
 	}
 	w.Header().Set("Connection", "close")
 	return &Stream{w, rc}, nil
+}
+
+// NewReplyStream begins a stream for a request that has been read to its end, and keeps the connection open.
+func NewReplyStream(w http.ResponseWriter) *Stream { return &Stream{w, http.NewResponseController(w)} }
+
+// Until returns a context that also ends when a channel is closed. Unlike EndReads, it leaves the connection usable.
+// The caller must call stop.
+func Until(ctx context.Context, ends ...<-chan struct{}) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watchers sync.WaitGroup
+	for _, end := range ends {
+		watchers.Go(func() {
+			select {
+			case <-end:
+				cancel()
+			case <-ctx.Done():
+			}
+		})
+	}
+	return ctx, func() {
+		cancel()
+		watchers.Wait()
+	}
 }
 
 // FlushError sends what was written.

@@ -1,0 +1,271 @@
+package adminsock
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	connectTimeout  = 10 * time.Second // for the TCP connection, and again for the TLS handshake
+	greetingTimeout = 30 * time.Second
+	idleTimeout     = 100 * time.Second // shorter than the server's
+	// silenceLimit is how long the other machine may acknowledge nothing before the link counts as broken.
+	silenceLimit = time.Minute
+	// loginAfter is how many requests carry the password before the client logs in. A short command thus leaves no login behind.
+	loginAfter = 3
+
+	greetingPath = "/healthz"
+	// LoginPath describes the caller, and exchanges a password for a cookie.
+	LoginPath = "/ibmmq/rest/v3/login"
+)
+
+// Server is the HTTPS port of a queue manager.
+type Server struct {
+	Label string // names the server in errors
+	URL   string // https://host:port
+	QMgr  string // the server must not name another queue manager; blank accepts any
+	TLS   *tls.Config
+}
+
+// link is the state of a client of an HTTPS port.
+type link struct {
+	Server
+
+	greeted  atomic.Bool // the server has passed Greet since the last failure
+	checks   atomic.Int32
+	cookies  atomic.Pointer[[]*http.Cookie] // of the login
+	rejected atomic.Pointer[Refusal]        // the password is wrong; another attempt could lock the account
+}
+
+// NewHTTPS returns a client of an HTTPS port. It follows no redirect. A proxy from HTTPS_PROXY sees only the encrypted connection.
+func NewHTTPS(s Server) *Client {
+	dialer := net.Dialer{Timeout: connectTimeout, Control: limitSilence,
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silenceLimit / 4, Interval: silenceLimit / 4, Count: 3}}
+	return &Client{link: &link{Server: s}, http: http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
+			IdleConnTimeout: idleTimeout, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := dialer.DialContext(ctx, network, address)
+				if err != nil {
+					return nil, err
+				}
+				return watch(conn), nil
+			}}}}
+}
+
+// Remote reports whether the client uses an HTTPS port.
+func (c *Client) Remote() bool { return c.link != nil }
+
+// LinkError is a request to an HTTPS port that got no complete reply. It does not wrap its cause, because callers take causes such as
+// ECONNREFUSED for facts about a local queue manager.
+type LinkError struct {
+	Server Server
+	Cause  error
+	// Outcome says what became of a request that may have arrived. It is blank if the request was not sent.
+	Outcome string
+}
+
+func (e *LinkError) Error() string {
+	if e.Outcome == "" {
+		return fmt.Sprintf("cannot connect to %s: %v; the request was not sent", e.Server.describe(), e.Cause)
+	}
+	return fmt.Sprintf("the connection to %s broke: %v; %s", e.Server.describe(), e.Cause, e.Outcome)
+}
+
+func (s Server) describe() string {
+	text := s.Label + " at " + s.URL
+	if req, err := http.NewRequest(http.MethodGet, s.URL, nil); err == nil {
+		if proxy, _ := http.ProxyFromEnvironment(req); proxy != nil { // an invalid one is reported by the request
+			text += " through the proxy " + proxy.Host + " (HTTPS_PROXY)"
+		}
+	}
+	return text
+}
+
+// failure describes an error of the transport, unless the caller has cancelled the request.
+func (l *link) failure(ctx context.Context, cause error, outcome string) error {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return cause
+	}
+	l.greeted.Store(false)
+	if u, ok := errors.AsType[*url.Error](cause); ok {
+		cause = u.Err
+	}
+	if ctx.Err() != nil {
+		cause = errors.New("no reply arrived in time")
+	} else if ClosedByPeer(cause) {
+		cause = errors.New("the other end closed it")
+	}
+	return &LinkError{Server: l.Server, Cause: cause, Outcome: outcome}
+}
+
+// Greet checks the server with a request that has no credentials. It returns the name of the queue manager, or "" if the server does
+// not tell it. Do calls it before the first request.
+func (c *Client) Greet(ctx context.Context) (qmgr string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
+	defer cancel()
+	req, err := newRequest(ctx, c.link.URL, Request{Method: http.MethodGet, Path: greetingPath})
+	if err != nil {
+		return "", err
+	}
+	resp, err := c.roundTrip(req, "")
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
+	if err != nil {
+		return "", err
+	}
+	var health struct{ Name, Status string }
+	if json.Unmarshal(body, &health) != nil || health.Status != "live" { // a gateway may have a probe of its own
+		health.Name = ""
+	}
+	if want := c.link.QMgr; want != "" && health.Name != "" && health.Name != want {
+		return "", c.link.failure(ctx, fmt.Errorf("it is queue manager %.48q, not %s", health.Name, want), "")
+	}
+	c.link.greeted.Store(true)
+	return health.Name, nil
+}
+
+// doHTTPS sends a request with the cookie of a login, or else with the password.
+func (c *Client) doHTTPS(ctx context.Context, r Request) (*http.Response, error) {
+	if rejected := c.link.rejected.Load(); rejected != nil {
+		return nil, new(*rejected)
+	}
+	if !c.link.greeted.Load() {
+		if _, err := c.Greet(ctx); err != nil {
+			return nil, err
+		}
+	}
+	req, err := newRequest(ctx, c.link.URL, r)
+	if err != nil {
+		return nil, err
+	}
+	outcome := cmp.Or(r.IfBroken, "the change may have been made")
+	if r.Method == http.MethodGet {
+		outcome = Unchanged
+	}
+	if c.User == "" {
+		return c.roundTrip(req, outcome)
+	}
+	if repeatable := req.Body == nil || req.GetBody != nil; repeatable {
+		if resp, err := c.withLogin(req, outcome); resp != nil || err != nil {
+			return resp, err
+		}
+	}
+	req.SetBasicAuth(c.User, c.Password)
+	resp, err := c.roundTrip(req, outcome)
+	if err != nil || resp.StatusCode != http.StatusUnauthorized {
+		c.link.checks.Add(1)
+		return resp, err
+	}
+	resp.Body.Close()
+	rejected := Refusal{Status: resp.StatusCode,
+		Message: fmt.Sprintf("%s refused the login of user %s: the user name or password is wrong", c.link.describe(), c.User)}
+	c.link.rejected.Store(&rejected)
+	return nil, new(rejected)
+}
+
+// withLogin sends a copy of a request with the cookie. It returns neither result if there is no login, or if that has ended.
+func (c *Client) withLogin(req *http.Request, outcome string) (resp *http.Response, err error) {
+	if c.link.cookies.Load() == nil && c.link.checks.Load() >= loginAfter {
+		if err := c.logIn(req.Context()); err != nil {
+			return nil, err
+		}
+	}
+	cookies := c.link.cookies.Load()
+	if cookies == nil {
+		return nil, nil
+	}
+	req = req.Clone(req.Context())
+	for _, cookie := range *cookies {
+		req.AddCookie(cookie)
+	}
+	if req.GetBody != nil {
+		if req.Body, err = req.GetBody(); err != nil {
+			return nil, err
+		}
+	}
+	if resp, err = c.roundTrip(req, outcome); err != nil || resp.StatusCode != http.StatusUnauthorized {
+		return resp, err
+	}
+	c.link.cookies.Store(nil)
+	c.link.checks.Store(0)
+	discard(resp)
+	return nil, nil
+}
+
+// logIn spares the server a password check for each request. If the login is refused, the requests go on with the password.
+func (c *Client) logIn(ctx context.Context) error {
+	c.link.checks.Store(0)
+	body, err := json.Marshal(map[string]string{"username": c.User, "password": c.Password})
+	if err != nil {
+		return err
+	}
+	req, err := newRequest(ctx, c.link.URL,
+		Request{Method: http.MethodPost, Path: LoginPath, ContentType: "application/json", Body: bytes.NewReader(body)})
+	if err != nil {
+		return err
+	}
+	resp, err := c.roundTrip(req, "")
+	if err != nil {
+		return err
+	}
+	defer discard(resp)
+	if cookies := resp.Cookies(); resp.StatusCode == http.StatusNoContent && len(cookies) > 0 {
+		c.link.cookies.Store(&cookies)
+	}
+	return nil
+}
+
+// discard reads a short reply to its end, which keeps its connection usable.
+func discard(resp *http.Response) {
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxRefusal)) // a broken connection is closed
+	resp.Body.Close()
+}
+
+// roundTrip sends one request. Its errors, and those of the reply's body, have the outcome if the request may have arrived.
+func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, error) {
+	var connected atomic.Bool
+	ctx := httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	resp, err := c.http.Do(req.WithContext(ctx))
+	if err != nil && !connected.Load() {
+		outcome = ""
+	}
+	if err != nil {
+		return nil, c.link.failure(ctx, err, outcome)
+	}
+	if resp.StatusCode/100 == 3 {
+		resp.Body.Close()
+		return nil, c.link.failure(ctx, fmt.Errorf("it redirects to %.200q, and redirects are not followed", resp.Header.Get("Location")), "")
+	}
+	resp.Body = &linkBody{resp.Body, func(err error) error { return c.link.failure(ctx, err, outcome) }}
+	return resp, nil
+}
+
+// linkBody describes the errors of a reply's body.
+type linkBody struct {
+	io.ReadCloser
+	describe func(error) error
+}
+
+func (b *linkBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && err != io.EOF {
+		err = b.describe(err)
+	}
+	return n, err
+}
