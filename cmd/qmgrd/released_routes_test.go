@@ -144,7 +144,8 @@ func everyRoute() []string {
 }
 
 // releasedEquivalents gives each path that is newer than the release one that must admit the same callers.
-var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath, "/qmgrd/messages/count": "/qmgrd/messages/search"}
+var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath, "/qmgrd/messages/count": "/qmgrd/messages/search",
+	api.SupportPath: api.BackupPath}
 
 // newRoutes have no equivalent in the release. Each lists the users that it admits, and their outcome; the topic has no retained publication.
 var newRoutes = map[string]struct{ users, outcome string }{

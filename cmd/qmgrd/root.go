@@ -27,7 +27,7 @@ var programs = []*cli.Program{
 	messaging.Dmpmqmsg, messaging.Amqsput, messaging.Amqsget, messaging.Amqsbcg, messaging.Amqsputc, messaging.Amqsgetc,
 	messaging.Amqsbcgc, messaging.Amqsevt, messaging.Amqsmon, messaging.Amqspub, messaging.Amqssub, messaging.Runmqtmc,
 	messaging.Runmqtrm, messaging.Runmqdlq,
-	diagnose.Dspmqrte, diagnose.Mqrc, diagnose.Amqmfsck,
+	diagnose.Dspmqrte, diagnose.Mqrc, diagnose.Amqmfsck, diagnose.Runmqras,
 	restore.Dspmqtrn, restore.Rsvmqtrn,
 }
 
@@ -85,6 +85,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		diagnose.TraceCommand(e),
 		diagnose.ChangesCommand(e),
 		diagnose.CheckCommand(e),
+		diagnose.SupportCommand(e),
 	)
 	addGroup(c, "Recovery",
 		restore.BackupCommand(e),

@@ -1,5 +1,6 @@
 // What an operator does in the console, against real queue managers.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, afterEach, test } from 'node:test';
@@ -42,6 +43,16 @@ async function enter(text = '') {
 }
 
 test('a link survives the login', () => see(page, 'main', 'No message flows'));
+
+test('the support file is downloaded', async () => {
+  await page.keyboard.press('1');
+  await page.getByRole('button', { name: 'Support file' }).click();
+  const download = page.waitForEvent('download');
+  await page.getByRole('button', { name: 'Download' }).click();
+  assert.match(execFileSync('tar', ['tzf', await (await download).path()]).toString(), /^contents.txt\n.*^cpu.pprof$/ms);
+  await page.getByRole('button', { name: 'Close' }).click();
+  await open(page, `${home}#flows`);
+});
 
 test('a dead letter is found and retried by keyboard', async () => {
   qm.mqsc('DEFINE QLOCAL(UNDELIVERED)\nALTER QMGR DEADQ(UNDELIVERED)\nDEFINE QLOCAL(PAYMENTS) PUT(DISABLED)');

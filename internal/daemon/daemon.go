@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/notify"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
+	"github.com/qmgrd/qmgrd/internal/daemon/support"
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/network/cluster"
@@ -58,6 +59,7 @@ type process struct {
 // daemon starts, connects and stops the parts of one queue manager.
 type daemon struct {
 	*process
+	support support.Collector
 	created bool // by this start
 
 	controllerWarning string // why amqzxma0 does not run

@@ -36,7 +36,7 @@ func (d *daemon) logProgress(ctx context.Context) error {
 // startingStatus is the status until the start is complete.
 func (d *daemon) startingStatus() api.Status {
 	s := d.life.State()
-	st := api.Status{Name: d.opt.Name, Status: s.Status(), PID: os.Getpid(),
+	st := api.Status{Name: d.opt.Name, Status: s.Status(), PID: os.Getpid(), Version: Version,
 		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}}
 	if d.multi != nil {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
@@ -75,7 +75,7 @@ func (d *daemon) consoleURL() string {
 
 // statusNow is what status shows.
 func (d *daemon) statusNow() api.Status {
-	st := api.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(),
+	st := api.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(), Version: Version,
 		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}, HTTP: d.httpAddr, Console: d.consoleURL()}
 	for _, b := range d.listeners.Bound() {
 		st.Listeners = append(st.Listeners, api.Listener(b))

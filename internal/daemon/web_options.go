@@ -16,7 +16,7 @@ import (
 // earlyWebOptions are the options that need no queue manager.
 func (d *daemon) earlyWebOptions() web.Options {
 	o := web.Options{Name: d.opt.Name, Clock: d.clk, Log: d.log, Admins: web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
-		Metrics: []obs.Source{buildInfo}, Status: d.startingStatus,
+		Metrics: []obs.Source{buildInfo}, Status: d.startingStatus, Support: d.earlySupport(),
 		Stop:      func(mode store.StopMode) { d.life.Send(StopRequest{Mode: mode, Why: "a command"}) },
 		Reconnect: func() { d.life.Send(lifecycle.Reconnect{}) }}
 	if d.multi != nil {
@@ -37,7 +37,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.CheckCertificate, o.SecurityFindings, o.Users = d.security.keys.Recheck, d.security.checkSecurity, d.security.storedUsers()
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
-	o.Examiner, o.Manual = d.examiner(), d.opt.Manual
+	o.Examiner, o.Manual, o.Support = d.examiner(), d.opt.Manual, d.runningSupport()
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
 	o.Changes, o.Trace = d.changes, &d.traces
 	o.LoopbackAdmin, o.Test = loopbackAdmin, d.testControls()

@@ -97,6 +97,7 @@ var Routes = []Row{
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes|/qmgrd/explain",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
+		"POST /qmgrd/support",
 		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/diff|/qmgrd/drift|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 

@@ -84,6 +84,12 @@ func (c *Config) read(file string) error {
 	})
 }
 
+// IsKey reports whether Read knows a key. The keys of the Variables stanza are the user's own.
+func IsKey(stanza, key string) bool {
+	name := strings.ToLower(stanza + "." + key)
+	return iniKeys[name] != nil || securityKeys[name] != nil
+}
+
 func checkIniValue(val string) error {
 	if iniStrayText.MatchString(val) {
 		return errors.New("text follows the value; start a comment with #")

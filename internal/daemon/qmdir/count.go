@@ -27,18 +27,32 @@ var ownQueues = []string{"SYSTEM.ADMIN.", "SYSTEM.CHANNEL.", "SYSTEM.CLUSTER.COM
 // CountMessages returns the number of messages that a stopped queue manager stores, apart from those on ownQueues.
 // It is meant for a process that deletes the queue manager and exits: after countLimit the store may still be open.
 func CountMessages(dataDir, qm string) (count int, err error) {
-	dir := paths.Dir(dataDir, qm)
-	if os.Geteuid() == 0 && (ownedByUser(dir) || ownedByUser(filepath.Join(dir, "state.db"))) {
-		return 0, errors.New("root does not read another user's store")
-	}
-	err = WhileStopped(dataDir, qm, func() error {
-		if err := RefuseIfStandby(dir, qm); err != nil {
-			return err
-		}
+	err = whileReadable(dataDir, qm, func(dir string) error {
 		count, err = countWithin(countLimit, func() (int, error) { return countStored(dir) })
 		return err
 	})
 	return count, err
+}
+
+// whileReadable calls read with the directory of a stopped queue manager, if this process may open its store.
+func whileReadable(dataDir, qm string, read func(dir string) error) error {
+	dir := paths.Dir(dataDir, qm)
+	if os.Geteuid() == 0 && (ownedByUser(dir) || ownedByUser(filepath.Join(dir, "state.db"))) {
+		return errors.New("root does not read another user's store")
+	}
+	return WhileStopped(dataDir, qm, func() error {
+		if err := RefuseIfStandby(dir, qm); err != nil {
+			return err
+		}
+		return read(dir)
+	})
+}
+
+func openReadOnly(dir string) (store.Store, error) {
+	if info, err := os.Stat(filepath.Join(dir, "kept")); err == nil && info.Size() > membudget.Limit()/4 {
+		return nil, errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
+	}
+	return store.Open(store.Options{Dir: dir, ReadOnly: true})
 }
 
 // ownedByUser reports whether a file exists and does not belong to root.
@@ -81,10 +95,7 @@ func countStored(dir string) (int, error) {
 	if _, err := os.Stat(filepath.Join(dir, "state.db")); errors.Is(err, os.ErrNotExist) { // an instance that has never started
 		return 0, nil
 	}
-	if info, err := os.Stat(filepath.Join(dir, "kept")); err == nil && info.Size() > membudget.Limit()/4 {
-		return 0, errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
-	}
-	st, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
+	st, err := openReadOnly(dir)
 	if err != nil {
 		return 0, err
 	}

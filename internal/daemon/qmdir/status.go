@@ -120,6 +120,9 @@ func ask(ctx context.Context, socket string) (api.Status, error) {
 	if err != nil && !adminsock.NotConnected(err) {
 		err = fmt.Errorf("%w: %v", errNoAnswer, err)
 	}
+	if err == nil && st.Version == "" {
+		st.Version = "0.8.0 or earlier" // they do not report it
+	}
 	return st, err
 }
 

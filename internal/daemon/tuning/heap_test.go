@@ -64,7 +64,7 @@ func TestConcurrentStartsTuneMemory(t *testing.T) {
 		starts.Go(func() { Memory(0, unset) })
 	}
 	starts.Wait()
-	if runtime.MemProfileRate != 0 {
-		t.Error("heap sampling is still on")
+	if runtime.MemProfileRate != heapSampleBytes {
+		t.Error("the rate of heap sampling was not lowered")
 	}
 }

@@ -35,6 +35,7 @@ func NewReplica(o Options, public bool) *Server {
 	handle("GET /metrics", s.admin(s.getReplicaMetrics))
 	handle("GET "+api.StatusPath, s.admin(s.getStatus))
 	handle("POST "+api.StopPath, s.admin(exchange.RequireCSRFHeader(s.postStop)))
+	handle("POST "+api.SupportPath, s.admin(exchange.RequireCSRFHeader(s.postSupport)))
 	handle("POST "+api.RecoveryPath, s.admin(exchange.RequireCSRFHeader(s.postRecovery)))
 	unavailable := func(w http.ResponseWriter, _ *http.Request) error {
 		// Reply at once, although runmqsc may still be waiting for its input.
@@ -61,12 +62,13 @@ func NewReplica(o Options, public bool) *Server {
 }
 
 // ForwardTo makes a server from NewReplica pass requests to the server that await returns, unless that is nil. It still answers
-// stop requests and the health probe itself, so they never wait.
+// stop requests, the health probe and requests for the support file itself, so they never wait.
 func (s *Server) ForwardTo(await func(context.Context) *Server) { s.successor.Store(&await) }
 
 func (s *Server) forwarding(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if await := s.successor.Load(); await != nil && r.URL.Path != api.StopPath && r.URL.Path != api.HealthPath {
+		neverWaits := r.URL.Path == api.StopPath || r.URL.Path == api.HealthPath || r.URL.Path == api.SupportPath
+		if await := s.successor.Load(); await != nil && !neverWaits {
 			if next := (*await)(r.Context()); next != nil {
 				next.http.Handler.ServeHTTP(w, r)
 				return

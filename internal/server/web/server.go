@@ -94,6 +94,8 @@ type Options struct {
 	// Changes and Trace are those of the Manager. They may be nil.
 	Changes *changelog.Log
 	Trace   *trace.Hub
+	// Support writes the support file. It may be nil.
+	Support SupportFunc
 	// ErrorLog is the path of AMQERR01.LOG.
 	ErrorLog string
 	// ConnState is that of http.Server. It may be nil.
@@ -239,6 +241,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET "+api.SecurityPath, s.getSecurity)
 	handle("GET "+api.UsersPath, s.storedUsers(s.getUsers))
 	handle("POST "+api.UsersPath, exchange.RequireCSRFHeader(s.storedUsers(s.postUsers)))
+	handle("POST "+api.SupportPath, exchange.RequireCSRFHeader(s.postSupport))
 	handle("POST "+api.BackupPath, exchange.RequireCSRFHeader(s.postBackup))
 	handle("POST "+api.RecoveryPath, exchange.RequireCSRFHeader(s.postRecovery))
 	handle("POST /qmgrd/mqi", exchange.RequireCSRFHeader(s.postMQI))
@@ -295,7 +298,8 @@ func (s *Server) guard(next http.Handler) http.Handler {
 }
 
 // urgent are the paths that an operator needs most when everything else is busy: they have slots of their own.
-var urgent = map[string]bool{api.HealthPath: true, api.ReadyPath: true, "/metrics": true, api.StatusPath: true, api.StopPath: true}
+var urgent = map[string]bool{api.HealthPath: true, api.ReadyPath: true, "/metrics": true, api.StatusPath: true, api.StopPath: true,
+	api.SupportPath: true}
 
 // fromHere reports whether a request over TCP that needs no password (--http-insecure) was meant for this machine: a page in
 // a browser here must not be able to send one, be it from another origin or by a name that its owner lets resolve to

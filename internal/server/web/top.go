@@ -19,7 +19,7 @@ const topTopics = 200
 func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	a, st, now := s.opt.Manager.Activity(), s.opt.Store.Stats(), s.opt.Clock.Now()
 	status := s.opt.Status()
-	t := api.Top{Name: s.opt.Name, Status: status.Status, Time: float64(now.UnixMilli()) / 1000,
+	t := api.Top{Name: s.opt.Name, Status: status.Status, Version: status.Version, Time: float64(now.UnixMilli()) / 1000,
 		Uptime: now.Sub(s.started).Seconds(), Conns: a.Conns, Topics: a.Topics, Subs: a.Subs, Commits: st.Commits,
 		Syncs: st.Syncs, Written: st.BytesWritten, LogBytes: st.LogBytes, Published: a.Published,
 		Queues: make([]api.TopQueue, 0, len(a.Queues)), ByTopic: []api.TopTopic{}, OtherTopics: a.OtherTopics}

@@ -46,6 +46,11 @@ func StatusCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !contexts.Selects(cmp.Or(args...)) {
+				for i := range list {
+					warnOfOtherRelease(&list[i])
+				}
+			}
 			if asJSON {
 				return json.NewEncoder(e.MessageOutput(true)).Encode(list)
 			}
@@ -82,9 +87,24 @@ func printStatuses(e *cli.Env, list []api.Status) {
 		}
 		fmt.Fprintln(e.Stdout)
 		if e.PrintsToTerminal() {
+			printRelease(e, st)
 			printAddresses(e.Stdout, st)
 		}
 		printStatusWarnings(e, st)
+	}
+}
+
+func printRelease(e *cli.Env, st api.Status) {
+	if st.Version != "" {
+		fmt.Fprintf(e.Stdout, "  Release   %s\n", st.Version)
+	}
+}
+
+// warnOfOtherRelease compares a local queue manager with this program, because installing a package restarts nothing.
+func warnOfOtherRelease(st *api.Status) {
+	if st.Version != "" && st.Version != daemon.Version {
+		st.Warnings = append(st.Warnings, fmt.Sprintf(
+			"release %s is running, but the installed program is %s; restart the queue manager to use it", st.Version, daemon.Version))
 	}
 }
 

@@ -74,6 +74,7 @@ func (v *View) Feed(t *api.Top) {
 type Report struct {
 	Name        string  `json:"name"`
 	Status      string  `json:"status"`
+	Version     string  `json:"version,omitempty"`
 	Time        float64 `json:"time"`
 	Uptime      float64 `json:"uptime"`
 	Connections int     `json:"connections"`
@@ -138,7 +139,7 @@ func (v *View) Report() *Report {
 	t, p := v.cur, v.prev
 	r := &Report{Name: t.Name, Status: t.Status, Time: t.Time, Uptime: t.Uptime, Connections: t.Conns, LogBytes: t.LogBytes,
 		Topics: t.Topics, TopicsSince: t.Topics - v.base.Topics, Since: t.Time - v.base.Time, Subscriptions: t.Subs,
-		Queues: []topQueueReport{}, ByTopic: []topTopicReport{}}
+		Version: t.Version, Queues: []topQueueReport{}, ByTopic: []topTopicReport{}}
 	dt := 0.0
 	if p == nil {
 		p = t

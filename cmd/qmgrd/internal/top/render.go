@@ -90,6 +90,9 @@ func (v *View) Text(w int) []string {
 // summary are the lines about the queue manager.
 func (v *View) summary(r *Report) []topLine {
 	title := fmt.Sprintf("qmgrd top  %s  %s  up %s", r.Name, r.Status, span(r.Uptime))
+	if r.Version != "" {
+		title += "  release " + r.Version
+	}
 	if v.paused {
 		title += "  PAUSED"
 	}

@@ -29,6 +29,7 @@ const (
 	StatusPath        = "/qmgrd/status"
 	StopPath          = "/qmgrd/stop"
 	SubscribePath     = "/qmgrd/subscribe"
+	SupportPath       = "/qmgrd/support"
 	TopPath           = "/qmgrd/top"
 	TracePath         = "/qmgrd/trace"
 	TransactionsPath  = "/qmgrd/transactions"

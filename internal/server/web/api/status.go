@@ -4,6 +4,7 @@ package api
 type Status struct {
 	Name      string     `json:"name"`
 	Status    string     `json:"status"`
+	Version   string     `json:"version,omitempty"` // the release that runs
 	PID       int        `json:"pid"`
 	Socket    string     `json:"socket"`
 	Listeners []Listener `json:"listeners"`

@@ -10,6 +10,7 @@ import (
 type Top struct {
 	Name     string  `json:"name"`
 	Status   string  `json:"status"`
+	Version  string  `json:"version,omitempty"`
 	Time     float64 `json:"time"` // seconds, Unix
 	Uptime   float64 `json:"uptime"`
 	Conns    int     `json:"connections"`

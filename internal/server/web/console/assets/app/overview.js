@@ -4,6 +4,7 @@ import { h, update } from './dom.js';
 import { effectList, nested, problemBadge } from './findings.js';
 import { bytes, count, dateTime, duration, number } from './format.js';
 import { helpLink } from './manual.js';
+import { supportBar } from './support.js';
 import { Traffic } from './traffic.js';
 import { badge, card, columns, fields, link, queueLink, stack, table } from './widgets.js';
 
@@ -27,7 +28,7 @@ const MAX_CERTIFICATES = 5;
 /** @param {import('./view.js').View} view */
 export function overviewView(view) {
   const content = stack(), traffic = new Traffic();
-  view.show('Overview', content);
+  view.show('Overview', content, ...supportBar());
   view.poll(async () => {
     await traffic.loadHistory({});
     /** @type {[Overview, Status, import('./traffic.js').QueuePage]} */
