@@ -24,6 +24,8 @@ var namesWait = 2 * time.Second // for the queue manager's reply; tests wait lon
 type completer struct {
 	names func(object, prefix string) mqsc.NameList
 	list  func(mqsc.NameList)
+	// expired, if it is set, reports that the wait for names has ended. Some of them may then be missing.
+	expired func() error
 
 	rewritten []rune // the line that OnChange is to show
 	cursor    int
@@ -97,7 +99,7 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 	prefix := strings.ReplaceAll(got.Prefix, "''", "'")
 	found := c.matching(got.Names, prefix, quoted)
 	names := found.Names
-	if len(names) == 0 {
+	if len(names) == 0 || c.expired != nil && c.expired() != nil {
 		return
 	}
 	quoted = quoted || slices.ContainsFunc(names, needsQuotes)
@@ -189,20 +191,25 @@ var listedBy = map[string]string{
 
 // names asks the queue manager for the names that begin with a prefix.
 func (s *session) names(object, prefix string) mqsc.NameList {
+	return s.namesUntil(context.Background(), object, prefix)
+}
+
+// namesUntil returns no names if ctx ends first.
+func (s *session) namesUntil(ctx context.Context, object, prefix string) mqsc.NameList {
 	q := mqsc.NameQuery{Prefix: prefix}
 	if listedBy[object] != "TPSTATUS" {
-		return s.displayNames(object, prefix+"*", q)
+		return s.displayNames(ctx, object, prefix+"*", q)
 	}
 	// Topics are completed one level at a time, because a branch can have millions. A single match is not final if it has children.
-	level := s.displayNames(object, prefix[:strings.LastIndexByte(prefix, '/')+1]+"+", q)
+	level := s.displayNames(ctx, object, prefix[:strings.LastIndexByte(prefix, '/')+1]+"+", q)
 	if len(level.Names) == 1 {
-		return join(level, s.displayNames(object, level.Names[0]+"/+", q))
+		return join(level, s.displayNames(ctx, object, level.Names[0]+"/+", q))
 	}
 	return level
 }
 
 // displayNames runs the DISPLAY that lists a kind of object, and has the queue manager select the names.
-func (s *session) displayNames(object, pattern string, q mqsc.NameQuery) mqsc.NameList {
+func (s *session) displayNames(ctx context.Context, object, pattern string, q mqsc.NameQuery) mqsc.NameList {
 	if object = listedBy[object]; object == "" {
 		return mqsc.NameList{}
 	}
@@ -216,7 +223,7 @@ func (s *session) displayNames(object, pattern string, q mqsc.NameQuery) mqsc.Na
 	case object[0] == 'Q':
 		q.Key = "QUEUE"
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), namesWait)
+	ctx, cancel := context.WithTimeout(ctx, namesWait)
 	defer cancel()
 	var out bytes.Buffer
 	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, spell(pattern, pattern != "*"))

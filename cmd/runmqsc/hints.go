@@ -78,7 +78,7 @@ func asTopicPattern(topic string) string {
 func (s *session) otherPattern(object, sent, meant string) string {
 	for _, pattern := range slices.Compact([]string{sent, meant, strings.ToUpper(meant), strings.ToLower(meant)}) {
 		switch {
-		case len(s.displayNames(object, pattern, mqsc.NameQuery{}).Names) == 0:
+		case len(s.displayNames(context.Background(), object, pattern, mqsc.NameQuery{}).Names) == 0:
 		case pattern == sent:
 			return ""
 		default:
@@ -98,7 +98,7 @@ func (s *session) otherCase(object, name string) string {
 	}
 	var others []string
 	for _, pattern := range patterns {
-		others = append(others, s.displayNames(object, pattern, mqsc.NameQuery{Prefix: name, AnyCase: true}).Names...)
+		others = append(others, s.displayNames(context.Background(), object, pattern, mqsc.NameQuery{Prefix: name, AnyCase: true}).Names...)
 	}
 	if len(others) == 0 || slices.Contains(others, name) {
 		return ""

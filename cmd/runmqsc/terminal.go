@@ -52,10 +52,10 @@ func openTerminal(ctx context.Context, s *session) (lineReader, bool) {
 		}
 		t.screen, t.opened = screen, screen
 	}
-	t.completer = completer{names: s.names, list: t.list}
+	t.keys, t.names = newKeyWatcher(t.input), s.namesUntil
 	cfg := &readline.Config{Prompt: s.prompt(), HistoryFile: historyFile(), DisableAutoSaveHistory: true,
 		InterruptPrompt: "^C", EOFPrompt: "", HistoryLimit: 1000,
-		Stdin: readline.NewCancelableStdin(t.input), Stdout: t.screen, ForceUseInteractive: true,
+		Stdin: readline.NewCancelableStdin(t.keys), Stdout: t.screen, ForceUseInteractive: true,
 		FuncMakeRaw: t.enterRaw, FuncExitRaw: t.exitRaw, FuncGetWidth: t.width, FuncFilterInputRune: t.filter,
 		AutoComplete: t, Listener: t}
 	rl, err := readline.NewEx(cfg)
@@ -96,6 +96,10 @@ func (t *terminal) Do(line []rune, pos int) ([][]rune, int) {
 	if t.insert != nil {
 		return [][]rune{t.insert}, 0
 	}
+	ctx, cancel := context.WithTimeout(t.keys.lastTab(), namesWait)
+	defer cancel()
+	t.completer = completer{list: t.list, expired: ctx.Err,
+		names: func(object, prefix string) mqsc.NameList { return t.names(ctx, object, prefix) }}
 	return t.completer.complete(t.pending, line, pos)
 }
 
@@ -156,6 +160,8 @@ type terminal struct {
 	rl        *readline.Instance
 	fd        int // of the input
 	input     *pasteReader
+	keys      *keyWatcher
+	names     func(ctx context.Context, object, prefix string) mqsc.NameList
 	screen    io.Writer
 	opened    *os.File // the screen, if it is not standard output
 	cooked    atomic.Pointer[readline.State]

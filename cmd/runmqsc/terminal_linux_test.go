@@ -28,7 +28,7 @@ const argsVariable = "RUNMQSC_TEST_ARGS"
 
 func init() {
 	if args := os.Getenv(argsVariable); args != "" {
-		namesWait = time.Minute // TestMain does not run
+		namesWait = time.Hour // TestMain does not run
 		os.Args = append(os.Args[:1], strings.Split(args, "\n")...)
 		main()
 	}
@@ -314,4 +314,23 @@ func TestPromptShowsTheCurrentTime(t *testing.T) {
 		s.enter("")
 		return prompt() != first
 	})
+}
+
+// The test's shell would wait for the names longer than expect waits for the echo.
+func TestTypingGoesOnWhileNamesDoNotArrive(t *testing.T) {
+	asked, done := make(chan struct{}, 1), make(chan struct{})
+	defer close(done)
+	s := startShell(t, nil, func(r *http.Request) int {
+		if r.URL.Query().Has("json") {
+			asked <- struct{}{}
+			<-done
+		}
+		return 0
+	})
+	s.send("clear ql(ORD\t")
+	<-asked
+	s.send("X)")
+	s.expect("clear ql(ORDX)")
+	s.send("\r")
+	s.ran("AMQ8022I", "clear ql(ORDX)")
 }
