@@ -12,10 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Read turns the echo off, prompts on out, and reads one line. It restores the terminal, also after Ctrl-C. The program must end
-// after an error, because the read may still be waiting.
+// Read turns the echo off, prompts on out, and reads one line. It restores the terminal, also after Ctrl-C. After an error the
+// read may still be waiting, so the caller must end the program, or close a terminal that it has opened itself.
 func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
-	fd := int(terminal.Fd())
+	fd, err := descriptor(terminal)
+	if err != nil {
+		return "", err
+	}
 	before, err := unix.IoctlGetTermios(fd, getTermios)
 	if err != nil {
 		return "", err
@@ -53,6 +56,15 @@ func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
 		}
 		fmt.Fprint(out, "\r", prompt)
 	}
+}
+
+// descriptor avoids File.Fd, after which Close would not end a read.
+func descriptor(f *os.File) (fd int, err error) {
+	raw, err := f.SyscallConn()
+	if err == nil {
+		err = raw.Control(func(n uintptr) { fd = int(n) })
+	}
+	return fd, err
 }
 
 // copyLine reads no further than the end of the line.

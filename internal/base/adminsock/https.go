@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -252,8 +253,18 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 		resp.Body.Close()
 		return nil, c.link.failure(ctx, fmt.Errorf("it redirects to %.200q, and redirects are not followed", resp.Header.Get("Location")), "")
 	}
+	if fromGateway(resp) {
+		resp.Body.Close()
+		return nil, c.link.failure(ctx, fmt.Errorf("a gateway returned %d %s", resp.StatusCode, http.StatusText(resp.StatusCode)), outcome)
+	}
 	resp.Body = &linkBody{resp.Body, func(err error) error { return c.link.failure(ctx, err, outcome) }}
 	return resp, nil
+}
+
+// fromGateway reports whether a reverse proxy says that it has lost the queue manager, whose own errors are JSON.
+func fromGateway(resp *http.Response) bool {
+	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout &&
+		!strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 }
 
 // linkBody describes the errors of a reply's body.

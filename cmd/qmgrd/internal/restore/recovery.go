@@ -321,7 +321,10 @@ func (s *site) salvage(to, dir string) (damage stranded.Damage, err error) {
 // backUpAndRead writes the backup of an export, and passes it to use.
 func (s *site) backUpAndRead(to string, acceptDamage bool, use func(*backup.Reader) error) error {
 	name := filepath.Join(to, url.PathEscape(s.qm)+".bak")
-	err := replaceFile(name, func(w io.Writer) error { return writeBackup(s.Env, s.Ctx, w, s.dir, s.qm, acceptDamage) })
+	err := replaceFile(name, func(w io.Writer) error {
+		_, err := writeBackup(s.Env, s.Ctx, w, s.dir, s.qm, acceptDamage)
+		return err
+	})
 	if err := errors.Join(err, vfs.OS().SyncDir(filepath.Dir(to))); err != nil {
 		return err
 	}
