@@ -13,7 +13,7 @@ import (
 
 // Options of Connect. Addr and Channel are required, or CCDT.
 type Options struct {
-	Addr         string // host:port of the listener; several with commas between them are tried in turn, a silent one for 3 s
+	Addr         string // host:port or host(port) of the listener; several with commas are tried in turn, a silent one for 3 s
 	Channel      string // a server-connection channel
 	QueueManager string // blank, or *anything: whatever the channel reaches
 

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/configure"
@@ -99,8 +102,17 @@ func newRoot(e *cli.Env) *cobra.Command {
 	c.AddCommand(linksCommand(e), setupMQMCommand(e), control.VersionCommand(e))
 	c.SetHelpCommand(helpCommand(e))
 	c.SetHelpFunc(func(c *cobra.Command, _ []string) { _ = e.Page(usageOf(e, c)) }) // a reader may have gone
+	c.SetFlagErrorFunc(pointToContexts)
 	addCompletion(c)
 	return c
+}
+
+// pointToContexts adds a remedy if a command was given an address that it does not take.
+func pointToContexts(_ *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains([]string{"connect", "url"}, unknown.GetSpecifiedName()) {
+		return fmt.Errorf("%w; to reach another machine, see qmgrd help docs/remote.md", err)
+	}
+	return err
 }
 
 // addGroup adds commands that the help lists under one heading. The man pages are found by the word that ends it.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/stagger"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/wire"
@@ -109,7 +110,7 @@ func (c *Conn) establish(ctx context.Context) error {
 	all, err := c.opt.candidates()
 	for i := range all {
 		skipped := new(atomic.Bool)
-		for addr := range strings.SplitSeq(all[i].Addr, ",") {
+		for addr := range strings.SplitSeq(hostport.Normalize(all[i].Addr), ",") {
 			targets = append(targets, target{&all[i], strings.TrimSpace(addr), skipped})
 		}
 	}

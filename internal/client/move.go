@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -44,7 +45,7 @@ func (c *Conn) followMove(ctx context.Context) bool {
 	c.missedMoves = 0            // looking for the target is no return
 	all, _ := c.opt.candidates() // the ordinary attempt that follows reports the error
 	for _, by := range all {
-		for addr := range strings.SplitSeq(by.Addr, ",") {
+		for addr := range strings.SplitSeq(hostport.Normalize(by.Addr), ",") {
 			if by.bad == nil && c.connectIfTarget(ctx, &by.Options, strings.TrimSpace(addr), move.target) {
 				return true
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/token"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/network/cluster"
@@ -92,7 +93,7 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.limitfastbatches": yesNoKey(func(c *Config) *bool { return &c.Channels.LimitFastBatches }),
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
 
-	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = v; return nil },
+	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = hostport.Normalize(v); return nil },
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
 
 	"opentelemetry.endpoint": func(c *Config, v string) error { c.Collector = v; return nil },

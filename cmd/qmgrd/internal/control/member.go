@@ -30,9 +30,11 @@ type groupFlags struct {
 func (g *groupFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&g.config.Group, "qsg", "", "make it a member of this queue-sharing `group`")
-	f.StringVar(&g.config.Listen, "group-listen", "", "listen for other members at `host:port` (default: a free port, on loopback unless joining another host)")
-	f.StringVar(&g.config.Advertise, "group-advertise", "", "`host:port` at which other members reach this one (default: --group-listen)")
-	f.StringVar(&g.config.Join, "group-join", "", "join through the member at `host:port` (default: a member in the data directory)")
+	cli.AddressVar(f, &g.config.Listen, "group-listen",
+		"listen for other members at `host:port` (default: a free port, on loopback unless joining another host)")
+	cli.AddressVar(f, &g.config.Advertise, "group-advertise",
+		"`host:port` at which other members reach this one (default: --group-listen)")
+	cli.AddressVar(f, &g.config.Join, "group-join", "join through the member at `host:port` (default: a member in the data directory)")
 	f.StringVar(&g.key, "group-key", "", "`file` with the group's key, a copy of a member's group/group.key")
 	f.IntVar(&g.config.LeaseSeconds, "group-lease", 0, "`seconds` until other members back out this one's work when it fails (default 10)")
 	f.StringVar(&g.quota, "group-quota", "", "`size` limit of the group's store (default 8G, or the external etcd's)")

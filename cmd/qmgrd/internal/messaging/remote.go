@@ -31,7 +31,7 @@ type remoteFlags struct {
 
 // remote adds the flags to a command.
 func (f *remoteFlags) remote(c *cobra.Command) {
-	c.Flags().StringVar(&f.addr, "connect", "", "connect as a client to `host:port`; a comma-separated list is tried in order")
+	cli.AddressVar(c.Flags(), &f.addr, "connect", "connect as a client to `host:port`; a comma-separated list is tried in order")
 	c.Flags().StringVar(&f.channel, "channel", "", "with --connect: server-connection channel `name`")
 	c.Flags().StringVar(&f.user, "user", "", "with --connect: user `id` to authenticate as (CONNAUTH)")
 	c.Flags().StringVar(&f.passwordFile, "password-file", "", "with --user: `file` whose first line is the password, or - for standard input")
