@@ -188,7 +188,7 @@ func (t target) place(u *uow, from origin, h *msghead.Head, body []byte, owner u
 	}
 	if t.remote() {
 		h, body = m.envelope(t.res, h, body)
-	} else if t.res != nil && from != fromSubscription {
+	} else if t.res != nil {
 		t.res.hop.stamp(&h.MD)
 	}
 	if cfg := q.cfg.Load(); cfg.streamQ != "" && !u.streamed { // the copy of a copy is not made, even by way of a topic

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sort"
@@ -376,4 +377,38 @@ func TestEveryRouteFollowsTheQueueRules(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	})
+}
+
+// stampingRouter gives the messages of one local queue a CorrelId, as the cluster does with its commands.
+type stampingRouter struct {
+	queue string
+	hop   Hop
+}
+
+func (s stampingRouter) Resolve(_ context.Context, req RouteRequest) (Route, mqi.RC) {
+	if req.Local.Queue != s.queue || req.Options&mqi.MQOO_OUTPUT == 0 {
+		return nil, 0
+	}
+	s.hop = req.Local
+	s.hop.CorrelID = mqi.ID{7}
+	return s, 0
+}
+
+func (s stampingRouter) Opened() (Hop, *Def)               { return s.hop, nil }
+func (s stampingRouter) Choose(RouteMessage) (Hop, mqi.RC) { return s.hop, 0 }
+
+func TestASubscriptionCannotForgeTheOriginOfAClusterCommand(t *testing.T) {
+	const queue = "SYSTEM.CLUSTER.COMMAND.QUEUE"
+	r := newPSRig(t)
+	r.ok("DEFINE QLOCAL(" + queue + ") REPLACE")
+	r.ok("DEFINE QALIAS(ALIAS) TARGET(" + queue + ")")
+	r.m.opt.Routers = []Router{stampingRouter{queue: queue}}
+	for _, dest := range []string{queue, "ALIAS"} {
+		r.ok("DEFINE SUB(TO." + dest + ") TOPICSTR('" + dest + "') DEST(" + dest + ") DESTCORL('forged')")
+		r.pub(dest, "command", 0)
+		_, md, err := tryGet(r.c, openFor(t, r.c, queue, mqi.MQOO_INPUT_SHARED), 0)
+		if wantRC(t, err, 0); md.CorrelID != (mqi.ID{7}) {
+			t.Errorf("by %s: the CorrelId is %x", dest, md.CorrelID)
+		}
+	}
 }

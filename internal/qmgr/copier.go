@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
@@ -286,6 +287,7 @@ func (c *copier) destination(cfg *subCfg, body []byte) (target, mqi.RC) {
 		o := c.m.Lookup(ClassQueue, cfg.dest)
 		switch {
 		case o == nil: // a router may know it
+		case strings.HasPrefix(cfg.dest, "SYSTEM.CLUSTER."): // the cluster's router records where a command has come from
 		case o.Queue != nil:
 			return target{q: o.Queue}, 0
 		case o.Def().Kind == "QALIAS" && o.Def().Get("TARGTYPE") == "TOPIC":
