@@ -40,7 +40,7 @@ func (on occasion) wants(p *publication, s *pubsub.Sub, nowMillis int64) discard
 		return discard.SubscriptionExpired
 	case p.opts&mqi.MQPMO_NOT_OWN_SUBS != 0 && state.held.has(p.conn):
 		return discard.OwnPublication
-	case p.arrival != nil && s.Scope == "QMGR":
+	case (p.arrival != nil || p.head.Deliver&retain.FromPeer != 0) && s.Scope == "QMGR":
 		return discard.SubscriptionScope
 	case p.arrival != nil && p.retained && state.newOnly:
 		return discard.NewOnly
@@ -161,9 +161,6 @@ func countCopies(sent []*pubsub.Sub, now time.Time) {
 
 // copy puts one copy on the subscription's queue, or on the dead-letter queue. refusal is the reason code of the former.
 func (c *copier) copy(p *publication, s *pubsub.Sub, by any) (result fate, refusal mqi.RC) {
-	if p.head.Deliver&retain.FromPeer != 0 && s.Scope == "QMGR" {
-		return copyQueued, 0
-	}
 	if c.dry != nil || c.m.opt.Trace.Observed() {
 		first := len(c.u.puts)
 		defer func() { c.traceSource(p, s).describePuts(c.u.puts[first:]) }()
@@ -211,7 +208,7 @@ func (c *copier) refused(p *publication, s *pubsub.Sub, rc mqi.RC, mayDeadLetter
 		return copyDeadLettered
 	case c.on == retainedCopy: // whatever the delivery rule, as in IBM MQ
 		return copyFailed
-	case c.on == liveCopy && hasEnded(s):
+	case hasEnded(s):
 		return copySkipped
 	case c.on == liveCopy && p.requires(s):
 		return copyFailed

@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
 // refusedCopies says what becomes of a copy that its queue refuses. A row is a delivery rule, a kind of subscription and USEDLQ, and
@@ -175,4 +176,36 @@ func TestRefusedCopies(t *testing.T) {
 			}
 		}
 	})
+}
+
+// receive delivers a message that carries a publication, as the distributor does.
+func (r *psRig) receive(p *publication) {
+	r.t.Helper()
+	_, data := p.messageFor(pubsub.Forward{})
+	remote, err := DecodePublication(data)
+	wantRC(r.t, err, 0)
+	_, err = r.c.ReceivePublication(remote, Attempt{Expiry: -1, Route: func(string, []pubsub.Peer) []pubsub.Forward { return nil }})
+	wantRC(r.t, err, 0)
+	wantRC(r.t, r.c.Commit(bg), 0)
+}
+
+func (r *psRig) remotePublication(topic, text string) *publication {
+	head := r.m.distributorHead()
+	head.MD.MsgSeqNumber = 1
+	return newPublication(r.m, topic, head, []byte(text))
+}
+
+func TestARetainedPublicationOutOfScopeIsNotCounted(t *testing.T) {
+	r := newPSRig(t)
+	p := r.remotePublication("t", "x")
+	p.opts = mqi.MQPMO_RETAIN
+	r.receive(p)
+	for scope, want := range map[string]string{"QMGR": "0", "ALL": "1"} {
+		r.ok("DEFINE QLOCAL(" + scope + ")")
+		r.ok(fmt.Sprintf("DEFINE SUB(%s) TOPICSTR('t') DEST(%[1]s) SUBSCOPE(%[1]s)", scope))
+		depth, counted := fmt.Sprint(r.curDepth(scope)), r.field("DISPLAY SBSTATUS("+scope+") NUMMSGS", "NUMMSGS")
+		if depth != want || counted != want {
+			t.Errorf("SUBSCOPE(%s): depth %s and NUMMSGS %s, want %s", scope, depth, counted, want)
+		}
+	}
 }
