@@ -124,8 +124,10 @@ func (t target) checkLength(from origin, h *msghead.Head, length int) (segment i
 	}
 	switch {
 	case !t.remote():
-	case from == fromSubscription:
-		limit -= mqi.MQ_MSG_HEADER_LENGTH
+	case from == fromSubscription && length > limit-mqi.MQ_MSG_HEADER_LENGTH:
+		// The queue manager adds properties to a copy, and they travel in its data. They count only near the limit, because that is costly.
+		props, _ := mqi.DecodeProps(h.Props) // envelope reports properties that cannot be sent
+		limit -= xmitq.HeaderLen(md) + lengthWithProps(new(mqi.DefaultMD()), nil, props)
 	default:
 		limit -= xmitq.HeaderLen(md)
 	}

@@ -36,9 +36,9 @@ trigger    2051  2051     2053 2030   428    ok          2048      no       no  
 deadletter 2051  2051     2053 2030   428    ok          2048      no       no             yes  yes    2051
 forwarded  2051  2051     2053 2030   428    2031        2048      no       no             yes  yes    2051
 predicted  2051  2051     2053 2030   428    ok          2048      -        -              -    -      ok
-copy       2051  2051     2053 2030   4000   2031        ok        yes      yes            yes  yes    2051
-gathered   2051  2051     2053 2030   4000   2031        ok        yes      yes            yes  yes    2051
-retained   2051  2051     2053 2030   4000   2031        ok        yes      yes            yes  yes    2051
+copy       2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
+gathered   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
+retained   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
 stream     2051  2051     2053 2030   428    2031        2048      yes      yes            yes  no     2051
 `
 

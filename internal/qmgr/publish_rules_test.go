@@ -81,8 +81,8 @@ func TestLongestCopy(t *testing.T) {
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE QLOCAL(Q) MAXMSGL(3)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q)")
-	r.ok(fmt.Sprintf("DEFINE QLOCAL(X) USAGE(XMITQ) MAXMSGL(%d)", 3+mqi.MQ_MSG_HEADER_LENGTH))
-	r.ok("DEFINE SUB(FAR) TOPICSTR('T') DEST(Q) DESTQMGR(X)")
+	r.ok(fmt.Sprintf("DEFINE QLOCAL(X) USAGE(XMITQ) MAXMSGL(%d)", 3+mqi.MQXQH_CURRENT_LENGTH))
+	r.ok("DEFINE SUB(FAR) TOPICSTR('T') DEST(Q) DESTQMGR(X) PSPROP(NONE)")
 	for text, want := range map[string]int{"123": 1, "1234": 0} {
 		r.pub("T", text, 0)
 		for _, q := range []string{"Q", "X"} {
@@ -91,6 +91,22 @@ func TestLongestCopy(t *testing.T) {
 			}
 			r.ok("CLEAR QLOCAL(" + q + ")")
 		}
+	}
+}
+
+// The properties of a copy travel in its data, so the longest copy fills MAXMSGL of the transmission queue exactly.
+func TestLongestCopyWithProperties(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("ALTER QMGR DEADQ(' ')")
+	r.ok("DEFINE QLOCAL(X) USAGE(XMITQ) MAXMSGL(5000)")
+	r.ok("DEFINE SUB(FAR) TOPICSTR('T') DEST(Q) DESTQMGR(X)")
+	r.pub("T", "", 0)
+	x := r.m.Lookup(ClassQueue, "X").Queue
+	empty, _ := x.msgs.Oldest()
+	r.pub("T", strings.Repeat("x", 5000-int(empty.Size)), 0)
+	r.pub("T", strings.Repeat("x", 5001-int(empty.Size)), 0)
+	if got := r.curDepth("X"); got != 2 || empty.Size <= mqi.MQXQH_CURRENT_LENGTH {
+		t.Errorf("%d copies, of which the empty one has %d bytes", got, empty.Size)
 	}
 }
 
