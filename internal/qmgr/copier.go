@@ -82,6 +82,7 @@ type copier struct {
 	dry           *DryRun  // set if nothing is really put
 	attempt       *attempt // set while a publication from another queue manager is put
 	waitsForGroup bool     // see ConnectOptions.WaitsForGroup
+	cannotFail    bool     // the unit of work is prepared, or is being written
 	congested     bool     // the publisher waits for the full queue of a copy; see ConnectOptions.WaitsFor
 }
 
@@ -210,8 +211,11 @@ func (c *copier) refused(p *publication, s *pubsub.Sub, rc mqi.RC, mayDeadLetter
 		return copyFailed
 	case hasEnded(s):
 		return copySkipped
-	case c.on == liveCopy && p.requires(s):
+	case c.on == gatheredCopy || !p.requires(s): // a publication with a required copy is not gathered
+	case !c.cannotFail:
 		return copyFailed
+	case mayDeadLetter: // whatever USEDLQ says, because the rule allows no discard
+		return copyDeadLettered
 	}
 	return copyDiscarded
 }

@@ -15,25 +15,25 @@ import (
 //
 // A number is the reason code of the call, after which nothing has happened. A "dropped" copy is not counted as a discard.
 const refusedCopies = `
-subscription            live    gathered late    retained system
-ALL/durable/NO          2502    2502     discard 2526     dropped
-ALL/durable/YES         dead    dead     dead    dead     dropped
-ALL/nondurable/NO       2502    2502     discard 2526     dropped
-ALL/nondurable/YES      dead    dead     dead    dead     dropped
-ALL/session/NO          2502    2502     discard discard  dropped
-ALL/session/YES         dead    dead     dead    discard  dropped
-ALLDUR/durable/NO       2502    2502     discard 2526     dropped
-ALLDUR/durable/YES      dead    dead     dead    dead     dropped
-ALLDUR/nondurable/NO    discard discard  discard 2526     dropped
-ALLDUR/nondurable/YES   dead    dead     dead    dead     dropped
-ALLDUR/session/NO       discard discard  discard discard  dropped
-ALLDUR/session/YES      dead    dead     dead    discard  dropped
-ALLAVAIL/durable/NO     discard discard  discard 2526     dropped
-ALLAVAIL/durable/YES    dead    dead     dead    dead     dropped
-ALLAVAIL/nondurable/NO  discard discard  discard 2526     dropped
-ALLAVAIL/nondurable/YES dead    dead     dead    dead     dropped
-ALLAVAIL/session/NO     discard discard  discard discard  dropped
-ALLAVAIL/session/YES    dead    dead     dead    discard  dropped
+subscription            live    gathered late     prepared retained system
+ALL/durable/NO          2502    2502     2003     dead     2526     dropped
+ALL/durable/YES         dead    dead     dead     dead     dead     dropped
+ALL/nondurable/NO       2502    2502     2003     dead     2526     dropped
+ALL/nondurable/YES      dead    dead     dead     dead     dead     dropped
+ALL/session/NO          2502    2502     2003     dead     discard  dropped
+ALL/session/YES         dead    dead     dead     dead     discard  dropped
+ALLDUR/durable/NO       2502    2502     2003     dead     2526     dropped
+ALLDUR/durable/YES      dead    dead     dead     dead     dead     dropped
+ALLDUR/nondurable/NO    discard discard  discard  discard  2526     dropped
+ALLDUR/nondurable/YES   dead    dead     dead     dead     dead     dropped
+ALLDUR/session/NO       discard discard  discard  discard  discard  dropped
+ALLDUR/session/YES      dead    dead     dead     dead     discard  dropped
+ALLAVAIL/durable/NO     discard discard  discard  discard  2526     dropped
+ALLAVAIL/durable/YES    dead    dead     dead     dead     dead     dropped
+ALLAVAIL/nondurable/NO  discard discard  discard  discard  2526     dropped
+ALLAVAIL/nondurable/YES dead    dead     dead     dead     dead     dropped
+ALLAVAIL/session/NO     discard discard  discard  discard  discard  dropped
+ALLAVAIL/session/YES    dead    dead     dead     dead     discard  dropped
 `
 
 // copyRig has one subscription of some kind.
@@ -111,6 +111,17 @@ var copyOccasions = map[string]func(r *copyRig) error{
 		wantRC(r.t, tryPub(publisher, "t", "x", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, r.persistence), 0)
 		r.subscribe("t", 0)
 		return publisher.Commit(bg)
+	},
+	"prepared": func(r *copyRig) error { // a late copy that cannot fail the commit
+		publisher := r.connect("publisher")
+		wantXA(r.t, publisher.XAOpen(bg, ""), XAOK)
+		wantXA(r.t, publisher.XAStart(bg, xid("1"), TMNoFlags), XAOK)
+		wantRC(r.t, tryPub(publisher, "t", "x", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, r.persistence), 0)
+		wantXA(r.t, publisher.XAEnd(bg, xid("1"), TMSuccess), XAOK)
+		wantXA(r.t, publisher.XAPrepare(bg, xid("1")), XAOK)
+		r.subscribe("t", 0)
+		wantXA(r.t, publisher.XACommit(bg, xid("1"), TMNoFlags), XAOK)
+		return nil
 	},
 	"retained": func(r *copyRig) error {
 		hsub := r.subscribe("t", mqi.MQSO_PUBLICATIONS_ON_REQUEST)

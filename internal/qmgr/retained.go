@@ -1,8 +1,6 @@
 package qmgr
 
 import (
-	"slices"
-
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -26,7 +24,7 @@ func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
 		}
 	}()
 	t, u.retained = m.subs.retain.Submit(&u.tx, u.retained, func(newest uint64) {
-		m.subs.lateCopies(u, newest)
+		_ = m.subs.lateCopies(u, newest, false) // it is too late to fail
 		owed = append(owed, m.subs.reportOwed(u)...)
 	})
 	return t
@@ -36,69 +34,6 @@ func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
 func publicationOf(c *retain.Change) *publication {
 	p, _ := c.Publication.(*publication)
 	return p
-}
-
-// lateCopies puts copies of a unit's retained publications on the queues of subscriptions that were made since they were
-// put. Such a subscription finds no retained publication yet, and would never hear of this one.
-func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
-	for _, c := range u.retained {
-		pub := publicationOf(c)
-		if pub == nil || c.Seen == newest && !c.Recovered {
-			continue
-		}
-		if c.Head == nil {
-			pub.owed, c.Seen = append(pub.owed, subs.lateProxies(c)...), newest
-			continue
-		}
-		copies := subs.copier(u, lateCopy)
-		local := lateCopy.recipients(pub, withoutLate(subs.tree.Match(nil, c.Topic), newest))
-		late := slices.DeleteFunc(append(local, pub.proxies...), func(s *pubsub.Sub) bool {
-			st, ok := s.Owner.(*subState)
-			return !ok || st.newOnly || !st.createdAfter(c)
-		})
-		for _, s := range late {
-			if s.Type == pubsub.SubProxy {
-				pub.owed = append(pub.owed, subscriptionOf(s).Peer)
-			} else {
-				_, _ = copies.send(s, pub) // a late copy does not fail
-			}
-		}
-		c.Seen, c.Recovered = newest, false
-	}
-}
-
-// withoutLate removes the subscriptions that will get their copies from lateCopies, because they are newer than seen.
-// It keeps proxy subscriptions and those with MQSO_NEW_PUBLICATIONS_ONLY, because lateCopies makes no copy for them.
-func withoutLate(matched []*pubsub.Sub, seen uint64) []*pubsub.Sub {
-	return slices.DeleteFunc(matched, func(s *pubsub.Sub) bool {
-		st, ok := s.Owner.(*subState)
-		return ok && st.born > seen && !st.newOnly && s.Type != pubsub.SubProxy
-	})
-}
-
-// lateProxies returns the peers whose matching proxy subscriptions are newer than a change.
-func (subs *Subscriptions) lateProxies(c *retain.Change) (peers []pubsub.Peer) {
-	for _, s := range subs.tree.Match(nil, c.Topic) {
-		if s.Type == pubsub.SubProxy && s.Owner.(*subState).createdAfter(c) {
-			peers = append(peers, subscriptionOf(s).Peer)
-		}
-	}
-	return peers
-}
-
-func (st *subState) createdAfter(c *retain.Change) bool {
-	if st.born > c.Seen {
-		return true
-	}
-	if !c.Recovered {
-		return false
-	}
-	d := st.obj.Def()
-	if d == nil {
-		return false
-	}
-	n, ok := subSerial(d)
-	return ok && n > c.Serial
 }
 
 // convertRetainedTopics must not prevent a start, because it needs free space.

@@ -30,7 +30,12 @@ func (m *Manager) commit(u *uow) error {
 // makeDurable writes a unit. If it returns true, the caller must deliver the unit. Otherwise the unit has failed, was
 // empty, or had shared work, which the group delivers.
 func (m *Manager) makeDurable(u *uow) (bool, error) {
-	if m.needsGroup(u) {
+	needsGroup := m.needsGroup(u) // a late copy alone does not make the commit depend on the group; see commitLateCopies
+	if err := m.addLateCopies(u); err != nil {
+		m.withdraw(u)
+		return false, err
+	}
+	if needsGroup {
 		return false, m.commitShared(u)
 	}
 	if err := u.applyResets(m); err != nil {

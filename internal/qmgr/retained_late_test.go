@@ -1,0 +1,106 @@
+package qmgr
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const retainInWork = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_RETAIN
+
+// subscriber defines a subscription and a queue of the same name.
+func (r *psRig) subscriber(name, topic, queueAttributes, subAttributes string) {
+	r.t.Helper()
+	r.ok(fmt.Sprintf("DEFINE QLOCAL(%s) %s", name, queueAttributes))
+	r.ok(fmt.Sprintf("DEFINE SUB(%s) TOPICSTR('%s') DEST(%[1]s) %[3]s", name, topic, subAttributes))
+}
+
+func (r *psRig) wantMessages(queue, want string) {
+	r.t.Helper()
+	if got := r.all(r.c, openFor(r.t, r.c, queue, mqi.MQOO_INPUT_SHARED)); got != want {
+		r.t.Errorf("%s has %q, want %q", queue, got, want)
+	}
+}
+
+// inRecoveredBranch runs work in an XA branch, prepares that, and commits it after a restart.
+func (r *psRig) inRecoveredBranch(work func(*Conn)) {
+	r.t.Helper()
+	c := r.connect("app")
+	wantXA(r.t, c.XAOpen(bg, ""), XAOK)
+	wantXA(r.t, c.XAStart(bg, xid("1"), TMNoFlags), XAOK)
+	work(c)
+	wantXA(r.t, c.XAEnd(bg, xid("1"), TMSuccess), XAOK)
+	wantXA(r.t, c.XAPrepare(bg, xid("1")), XAOK)
+	r.restart(store.Preempt)
+	c = r.connect("app")
+	wantXA(r.t, c.XAOpen(bg, ""), XAOK)
+	wantXA(r.t, c.XACommit(bg, xid("1"), TMNoFlags), XAOK)
+}
+
+func TestALateInterceptorGetsNoCopy(t *testing.T) {
+	r := newPSRig(t)
+	publisher := r.connect("publisher")
+	r.subscriber("EARLY", "fx/#", "", "")
+	wantRC(t, tryPub(publisher, "fx/1", "1", retainInWork, persistent), 0)
+	r.subscriber("INTERCEPTOR", "fx/#", "", "SUBLEVEL(5)")
+	r.subscriber("LATE", "fx/#", "", "")
+	wantRC(t, r.m.addLateCopies(publisher.work), 0) // the commit's first step, after which another subscription can come
+	r.subscriber("LATER", "fx/#", "", "")
+	wantRC(t, publisher.Commit(bg), 0)
+	for queue, want := range map[string]string{"EARLY": "1", "INTERCEPTOR": "", "LATE": "1", "LATER": "1"} {
+		r.wantMessages(queue, want)
+	}
+}
+
+func TestAnInterceptedPublicationHasNoLateCopies(t *testing.T) {
+	r := newPSRig(t)
+	publisher := r.connect("publisher")
+	r.subscriber("INTERCEPTOR", "fx/#", "", "SUBLEVEL(5)")
+	wantRC(t, tryPub(publisher, "fx/1", "1", retainInWork, persistent), 0)
+	r.subscriber("LATE", "fx/#", "", "")
+	wantRC(t, publisher.Commit(bg), 0)
+	r.wantMessages("INTERCEPTOR", "1")
+	r.wantMessages("LATE", "")
+}
+
+func TestARequiredLateCopyFailsTheWholeCommit(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
+	r.subscriber("EARLY", "fx/#", "", "")
+	publisher := r.connect("publisher")
+	publish := func() {
+		for _, n := range []string{"1", "2", "3", "4"} {
+			wantRC(t, tryPub(publisher, "fx/"+n, n, retainInWork, persistent), 0)
+		}
+	}
+	publish()
+	r.subscriber("LATE", "fx/#", "MAXDEPTH(2)", "")
+	wantRC(t, publisher.Commit(bg), mqi.MQRC_BACKED_OUT)
+	if early, late, retained := r.curDepth("EARLY"), r.curDepth("LATE"), r.m.subs.tree.RetainedCount(); early+late+retained != 0 {
+		t.Errorf("%d and %d copies, and %d retained publications are left", early, late, retained)
+	}
+	r.ok("ALTER QLOCAL(LATE) MAXDEPTH(4)")
+	publish()
+	wantRC(t, publisher.Commit(bg), 0)
+	r.wantMessages("EARLY", "1 2 3 4")
+	r.wantMessages("LATE", "1 2 3 4")
+}
+
+func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
+	for deadq, want := range map[string]string{"DLQ": "1 dead, 0 discarded", "' '": "0 dead, 1 discarded"} {
+		r := newPSBoltRig(t)
+		r.ok("DEFINE QLOCAL(DLQ)")
+		r.ok("ALTER QMGR DEADQ(" + deadq + ")")
+		r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
+		r.inRecoveredBranch(func(c *Conn) {
+			wantRC(t, tryPub(c, "fx", "1", retainInWork, persistent), 0)
+			r.subscriber("LATE", "fx", "MAXDEPTH(0)", "")
+		})
+		if got := fmt.Sprintf("%d dead, %d discarded", r.curDepth("DLQ"), r.m.Discards().Count(discard.SubscriberUnavailable)); got != want {
+			t.Errorf("DEADQ(%s): %s, want %s", deadq, got, want)
+		}
+	}
+}
