@@ -244,6 +244,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
 	copies.traceMatched(pub, p.matched, subs)
+	p.noteNewerCopies(subs)
 	return copies.fanOut(pub, subs)
 }
 

@@ -15,6 +15,45 @@ import (
 var errLateCopyRefused = &backend.Error{Reason: mqi.MQRC_PUBLICATION_FAILURE,
 	Text: "a subscription that was created after the put cannot receive a retained publication, and the topic's delivery rule requires it"}
 
+// newerCopy says that a put has given a subscription a publication, while an earlier one of the same unit of work may wait for its late
+// copy. If they have the same topic, that copy is not made, because it would arrive last and pass for the current value.
+type newerCopy struct {
+	subscription uint64 // its subState.born
+	topic        string
+}
+
+// noteNewerCopies is called with the local recipients of a publication.
+func (p *putting) noteNewerCopies(recipients []*pubsub.Sub) {
+	work := p.c.work
+	if work == nil || len(work.retained) == 0 || !p.syncpoint() {
+		return
+	}
+	for _, s := range recipients {
+		if born := s.Owner.(*subState).born; born > work.retained[0].Seen {
+			p.unit.newer = append(p.unit.newer, newerCopy{born, p.pub.topic})
+		}
+	}
+}
+
+// overtaken returns a function that reports whether the unit has given a subscription a publication on the topic of a change, for which
+// the subscription is late.
+func (u *uow) overtaken() func(*subState, *retain.Change) bool {
+	given := make(map[newerCopy]bool, len(u.newer))
+	for _, n := range u.newer {
+		given[n] = true
+	}
+	last := map[string]*retain.Change{}
+	for _, c := range u.retained {
+		if c.Recovered { // newer is not stored, but a later retained publication shows the same
+			last[c.Topic] = c
+		}
+	}
+	return func(st *subState, c *retain.Change) bool {
+		later := last[c.Topic]
+		return given[newerCopy{st.born, c.Topic}] || later != nil && later.Head != nil && !st.createdAfter(later)
+	}
+}
+
 // addLateCopies is the first step of a commit that can still fail. On error the caller must withdraw the unit. Whatever subscription
 // comes after it, or after a prepare, gets its copy in submitUnit.
 func (m *Manager) addLateCopies(u *uow) error {
@@ -29,6 +68,7 @@ func (m *Manager) addLateCopies(u *uow) error {
 
 // lateCopies adds the copies for the late subscriptions up to the number newest. It returns 0 unless mayFail is set.
 func (subs *Subscriptions) lateCopies(u *uow, newest uint64, mayFail bool) mqi.RC {
+	var overtaken func(*subState, *retain.Change) bool
 	for _, c := range u.retained {
 		pub := publicationOf(c)
 		if pub == nil || c.Seen == newest && !c.Recovered {
@@ -43,11 +83,17 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64, mayFail bool) mqi.R
 			pub.setDeliveryRule(new(subs.tree.ResolveAll(c.Topic)))
 			pub.useDLQ = useDLQ
 		}
+		if overtaken == nil {
+			overtaken = u.overtaken()
+		}
 		copies := subs.copier(u, lateCopy)
 		copies.cannotFail = !mayFail
 		for _, s := range subs.lateRecipients(c, pub, newest) {
 			if s.Type == pubsub.SubProxy {
 				pub.owed = append(pub.owed, subscriptionOf(s).Peer)
+				continue
+			}
+			if overtaken(s.Owner.(*subState), c) {
 				continue
 			}
 			if _, rc := copies.send(s, pub); rc != 0 {

@@ -104,3 +104,25 @@ func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
 		}
 	}
 }
+
+func TestALateCopyDoesNotFollowANewerPublication(t *testing.T) {
+	work := func(r *psRig, c *Conn, options int32) {
+		wantRC(t, tryPub(c, "gate/1", "open", retainInWork, persistent), 0)
+		wantRC(t, tryPub(c, "gate/2", "other", retainInWork, persistent), 0)
+		r.subscriber("BETWEEN", "gate/#", "", "")
+		wantRC(t, tryPub(c, "gate/1", "shut", options, persistent), 0)
+		r.subscriber("AFTER", "gate/#", "", "")
+	}
+	for options, after := range map[int32]string{retainInWork: "open other shut", mqi.MQPMO_SYNCPOINT: "open other"} {
+		r := newPSRig(t)
+		publisher := r.connect("publisher")
+		work(r, publisher, options)
+		wantRC(t, publisher.Commit(bg), 0)
+		r.wantMessages("BETWEEN", "shut other")
+		r.wantMessages("AFTER", after)
+	}
+	r := newPSBoltRig(t)
+	r.inRecoveredBranch(func(c *Conn) { work(r, c, retainInWork) })
+	r.wantMessages("BETWEEN", "shut other")
+	r.wantMessages("AFTER", "open other shut")
+}
