@@ -197,15 +197,14 @@ func (c *copier) copy(p *publication, s *pubsub.Sub, by any) (result fate, refus
 
 // refused decides the fate of a copy that its queue has refused. It is asked again, without mayDeadLetter, if DEADQ refuses it too.
 func (c *copier) refused(p *publication, s *pubsub.Sub, rc mqi.RC, mayDeadLetter bool) fate {
-	inbox := cfgOf(s).inbox
 	switch {
 	case c.mustWait(rc):
 		return copyAwaited
 	case c.on == systemCopy: // the next one replaces it
 		return copySkipped
-	case c.on == retainedCopy && inbox: // MQTT cannot fail the subscription, and the publication is still retained
+	case c.on == retainedCopy && cfgOf(s).inbox: // MQTT cannot fail the subscription, and the publication is still retained
 		return copyDiscarded
-	case mayDeadLetter && p.deadLetters():
+	case mayDeadLetter && p.deadLetters() && !p.expendable(s): // one absent device must not fill the queue that all share
 		return copyDeadLettered
 	case c.on == retainedCopy: // whatever the delivery rule, as in IBM MQ
 		return copyFailed

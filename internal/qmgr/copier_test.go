@@ -14,6 +14,7 @@ import (
 // a column is an occasion for a copy. Each cell holds for a full, a disabled and a deleted queue.
 //
 // A number is the reason code of the call, after which nothing has happened. A "dropped" copy is not counted as a discard.
+// "qos" is a dead letter if the copy is persistent, and otherwise a discard.
 const refusedCopies = `
 subscription            live    gathered late     prepared retained system
 ALL/durable/NO          2502    2502     2003     dead     2526     dropped
@@ -27,13 +28,13 @@ ALLDUR/durable/YES      dead    dead     dead     dead     dead     dropped
 ALLDUR/nondurable/NO    discard discard  discard  discard  2526     dropped
 ALLDUR/nondurable/YES   dead    dead     dead     dead     dead     dropped
 ALLDUR/session/NO       discard discard  discard  discard  discard  dropped
-ALLDUR/session/YES      dead    dead     dead     dead     discard  dropped
+ALLDUR/session/YES      qos     qos      qos      qos      discard  dropped
 ALLAVAIL/durable/NO     discard discard  discard  discard  2526     dropped
 ALLAVAIL/durable/YES    dead    dead     dead     dead     dead     dropped
 ALLAVAIL/nondurable/NO  discard discard  discard  discard  2526     dropped
 ALLAVAIL/nondurable/YES dead    dead     dead     dead     dead     dropped
 ALLAVAIL/session/NO     discard discard  discard  discard  discard  dropped
-ALLAVAIL/session/YES    dead    dead     dead     dead     discard  dropped
+ALLAVAIL/session/YES    qos     qos      qos      qos      discard  dropped
 `
 
 // copyRig has one subscription of some kind.
@@ -177,6 +178,10 @@ func TestRefusedCopies(t *testing.T) {
 		rule, kind, useDLQ := parts[0], parts[1], parts[2]
 		for name, obstruct := range obstructions {
 			for _, persistent := range []bool{false, true} {
+				want := want
+				if want == "qos" {
+					want = map[bool]string{true: "dead", false: "discard"}[persistent]
+				}
 				r := &copyRig{psRig: newPSRig(t), kind: kind, persistent: persistent, obstruct: obstruct}
 				r.ok("DEFINE QLOCAL(DLQ)")
 				r.ok("ALTER QMGR DEADQ(DLQ)")

@@ -18,7 +18,7 @@ var (
 		"repair the queue, set DEADQ, or change PMSGDLV or NPMSGDLV")
 
 	// MQTT.
-	SessionFull = unexpected("mqtt_session_full", "the queue of an MQTT session is full or disabled, and no DEADQ takes its copy",
+	SessionFull = unexpected("mqtt_session_full", "the queue of an MQTT session is full or disabled, and its copy has QoS 0 or no DEADQ takes it",
 		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, set DEADQ, or end the session with PURGE CHANNEL")
 	NotForMQTT = unexpected("mqtt_unsendable", "the message's topic is not valid in MQTT, or it exceeds the client's maximum packet size",
 		"publish without + and # in the topic string, or raise the client's limit")

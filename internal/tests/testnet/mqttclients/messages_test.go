@@ -214,6 +214,7 @@ func TestAFullSessionDoesNotFailPublishers(t *testing.T) {
 		s.WaitLog("AMQ7493W", "sleeper:t")
 
 		s.MQSC("ALTER QMGR DEADQ(DLQ)")
+		p.publish("t", 0, "never dead-lettered")
 		p.publish("t", 1, "dead")
 		s.WaitDepth("DLQ", 1)
 
