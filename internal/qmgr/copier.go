@@ -261,6 +261,11 @@ func (c *copier) put(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, by
 			return copyHandedOff, 0
 		}
 	}
+	if c.on != retainedCopy && p.expendable(s) { // a client that subscribes is there to read what it has asked for
+		if rc := t.q.expendableRefusal(); rc != 0 {
+			return copyFailed, rc
+		}
+	}
 	body = p.kept(body)
 	var reports []*report
 	if !t.remote() { // a remote queue manager confirms arrival itself

@@ -22,6 +22,8 @@ const (
 	// inboxModel, if an administrator has defined it, has the MAXDEPTH and MAXFSIZE of new inboxes.
 	inboxModel = "SYSTEM.MQTT.MODEL.QUEUE"
 
+	// OptionsByte is the byte of a subscription's DESTCORL that has MQTT's subscription options. Its two low bits are the QoS.
+	OptionsByte = 4
 	// RetainedMark is the byte of a copy's CorrelId that is 1 if the publisher asked to retain the message.
 	RetainedMark = len(mqi.ID{}) - 1
 )
@@ -247,6 +249,31 @@ func (subs *Subscriptions) DeleteInbox(ctx context.Context, inbox string, names 
 // hidesTopic applies MQTT's rule for topics that begin with $.
 func (cfg *subCfg) hidesTopic(topic string) bool {
 	return cfg.hidesDollar && strings.HasPrefix(topic, "$")
+}
+
+// countAssured adds n to the inbox's subscriptions with QoS 1 or 2, if this is one.
+func (cfg *subCfg) countAssured(n int32) {
+	if cfg.inbox && cfg.queue != nil && cfg.correl[OptionsByte]&3 != 0 {
+		cfg.queue.assuredSubs.Add(n)
+	}
+}
+
+// expendableRefusal returns why an inbox takes no further copy with QoS 0, or 0. They may use only half of it if the session also
+// subscribes with a higher QoS, because what may be lost must not take the space of what may not.
+func (q *Queue) expendableRefusal() (rc mqi.RC) {
+	if q.assuredSubs.Load() == 0 {
+		return 0
+	}
+	cfg := q.cfg.Load()
+	q.under(func() {
+		switch messages, bytes := q.msgs.Nonpersistent(); {
+		case messages >= max(cfg.maxDepth/2, 1):
+			rc = mqi.MQRC_Q_FULL
+		case bytes >= cfg.maxBytes/2:
+			rc = mqi.MQRC_Q_SPACE_NOT_AVAILABLE
+		}
+	})
+	return rc
 }
 
 // discardCopy notes a copy that a subscription's queue has refused.

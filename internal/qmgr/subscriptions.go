@@ -120,7 +120,9 @@ func (subs *Subscriptions) applied(o *Object, old, next *Def) {
 		}
 		subs.announce(nil, o.sub.Load())
 	case old != nil: // its place in the tree cannot be altered, so it stays there and keeps its counters
-		s.Owner.(*subState).cfg.Store(subs.parseConfig(next))
+		cfg := subs.parseConfig(next)
+		cfg.countAssured(1)
+		s.Owner.(*subState).cfg.Swap(cfg).countAssured(-1)
 	}
 }
 
@@ -139,6 +141,7 @@ func (subs *Subscriptions) enterTree(o *Object, d *Def, opt subOptions) (upTo ui
 	})
 	if err == nil {
 		o.sub.Store(s)
+		cfgOf(s).countAssured(1)
 	}
 	return upTo, err
 }
@@ -146,6 +149,7 @@ func (subs *Subscriptions) enterTree(o *Object, d *Def, opt subOptions) (upTo ui
 func (subs *Subscriptions) leaveTree(o *Object) {
 	if s := o.sub.Swap(nil); s != nil {
 		subs.withdraw(s)
+		cfgOf(s).countAssured(-1)
 	}
 }
 

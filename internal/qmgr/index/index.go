@@ -27,6 +27,9 @@ type Index struct {
 	scan         expiryScan
 	removed      uint64
 	bytes        int64
+
+	nonpersistent      int
+	nonpersistentBytes int64
 }
 
 // Len counts the messages in all states.

@@ -21,7 +21,7 @@ func (x *Index) link(e *Entry, part *Part) uint32 {
 	}
 	l.tail = slot
 	l.n++
-	x.bytes += e.bytes()
+	x.count(e, 1)
 	if part != nil {
 		x.parts.add(slot, part)
 	}
@@ -94,7 +94,7 @@ func (x *Index) unlink(slot uint32) {
 	} else {
 		l.tail = e.prev
 	}
-	x.bytes -= e.bytes()
+	x.count(e, -1)
 	x.slab.release(slot)
 	if x.slab.used == 0 {
 		x.byMsg, x.byCor, x.byGroup, x.soonest = nil, nil, nil, 0

@@ -226,6 +226,30 @@ func TestAFullSessionDoesNotFailPublishers(t *testing.T) {
 	})
 }
 
+func TestQoS0LeavesHalfOfASessionToOtherMessages(t *testing.T) {
+	eachVersion(t, func(t *testing.T, s *server) {
+		s.MQSC("DEFINE QMODEL(SYSTEM.MQTT.MODEL.QUEUE) MAXDEPTH(6) MAXFSIZE(20)\nALTER QMGR DEADQ(' ')")
+		s.resume("both").subscribe(0, "temp").subscribe(1, "valve").disconnect()
+		s.Restart()
+		s.resume("only0").subscribe(0, "temp").disconnect()
+		s.resume("lowered").subscribe(1, "temp").subscribe(0, "temp").disconnect()
+		left := s.resume("left").subscribe(0, "temp").subscribe(1, "valve")
+		left.unsubscribe("valve")
+		left.disconnect()
+		s.resume("raised").subscribe(0, "temp").subscribe(1, "temp").disconnect()
+		p := s.dial("p")
+		p.publish("valve", 1, "a")
+		p.publish("temp", 0, "1", "2", "3", "4", "5", "6", "7")
+		p.publish("valve", 1, "b", "c")
+		for client, want := range map[string]string{"both": "a 1 2 3 b c", "only0": "1 2 3 4 5 6", "lowered": "1 2 3 4 5 6",
+			"left": "1 2 3 4 5 6", "raised": "1 2 3"} {
+			c := s.resume(client)
+			c.expect(strings.Fields(want)...)
+			c.expectNothing()
+		}
+	})
+}
+
 // A nonpersistent publication can be handed to a get that waits, which is then of another protocol.
 func TestAWaitingMQApplicationGetsAQoS0Publication(t *testing.T) {
 	s := newServer(t, 4)
