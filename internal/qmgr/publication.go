@@ -53,7 +53,9 @@ func (p *publication) requires(s *pubsub.Sub) bool {
 }
 
 // expendable reports whether a subscription's copy has MQTT's QoS 0, and the topic's rule allows its loss too.
-func (p *publication) expendable(s *pubsub.Sub) bool { return cfgOf(s).inbox && !p.persistent() && !p.requires(s) }
+func (p *publication) expendable(s *pubsub.Sub) bool {
+	return cfgOf(s).inbox && !p.persistent() && !p.requires(s)
+}
 
 // deadLetters reports whether a copy that cannot be put goes to the dead-letter queue.
 func (p *publication) deadLetters() bool {

@@ -226,7 +226,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 		if rc := p.stageRetained(); rc != 0 {
 			return rc
 		}
-	} else if pub.clears {
+	} else if pub.clears && pub.arrival == nil { // other queue managers get the clear itself separately
 		p.stageClear()
 	}
 	c.overdueCopies(p.by)

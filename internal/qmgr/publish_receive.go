@@ -25,6 +25,7 @@ type RemotePublication struct {
 	head         *msghead.Head
 	body         []byte
 	flags, level byte
+	clears       bool
 	named        int32 // the bytes before its first surrogate, so that it is passed on as it came
 }
 
@@ -127,10 +128,11 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 		return nil, errors.New("truncated publication")
 	}
 	head, err := msghead.Decode([]byte(encoded))
-	if err == nil {
-		err = checkRemoteHead(head)
-	}
 	if err != nil {
+		return nil, err
+	}
+	clears := head.Deliver&forwardClears != 0 && len(body) == 0
+	if err := checkRemoteHead(head); err != nil {
 		return nil, err
 	}
 	version := record.VersionIn([]byte(encoded))
@@ -141,7 +143,8 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 	for named < len(topic) && topic[named] == sent[named] {
 		named++
 	}
-	return &RemotePublication{Topic: topic, named: int32(named), version: version, head: head, body: body, flags: data[0], level: data[1]}, nil
+	return &RemotePublication{Topic: topic, named: int32(named), version: version, head: head, body: body,
+		flags: data[0], level: data[1], clears: clears}, nil
 }
 
 // checkRemoteHead refuses a header that no publisher could have produced, and resets the fields that are local.
@@ -210,7 +213,7 @@ func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pub
 	expiry = topicExpiry(attrs, expiry)
 	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(now, expiry)
 	p := newPublication(c.m, r.Topic, r.head, r.body)
-	p.named = r.named
+	p.named, p.clears = r.named, r.clears
 	p.opts, p.owner, p.level, p.retained = mqi.MQPMO_SYNCPOINT, c.num, r.level, r.flags&forwardReplay != 0
 	if r.flags&forwardRetain != 0 {
 		p.opts |= mqi.MQPMO_RETAIN

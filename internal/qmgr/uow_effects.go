@@ -62,7 +62,7 @@ type Mark struct {
 	ops int // of uow.tx; the other fields measure those of effects
 
 	puts, gets, retained, sent, fired, discards, newer, lost, n int
-	retainedBytes, topicBytes int64
+	retainedBytes, topicBytes                                   int64
 }
 
 // Since is m after everything before base was committed.
@@ -107,7 +107,7 @@ func (e *effects) cut(at Mark) effects {
 		sent:          cutSlice(&e.sent, at.sent),
 		fired:         cutSlice(&e.fired, at.fired),
 		discards:      cutSlice(&e.discards, at.discards),
-		newer: cutSlice(&e.newer, at.newer),
+		newer:         cutSlice(&e.newer, at.newer),
 		lost:          e.lost.cut(at.lost),
 		n:             cutCount(&e.n, at.n),
 		retainedBytes: cutCount(&e.retainedBytes, at.retainedBytes),

@@ -22,7 +22,9 @@ func (e *Entry) bytes() int64 { return e.Header.With(int(e.Size)) }
 func (x *Index) Bytes() int64 { return x.bytes }
 
 // Nonpersistent returns the share of Len and of Bytes that nonpersistent messages have.
-func (x *Index) Nonpersistent() (messages int, bytes int64) { return x.nonpersistent, x.nonpersistentBytes }
+func (x *Index) Nonpersistent() (messages int, bytes int64) {
+	return x.nonpersistent, x.nonpersistentBytes
+}
 
 // count adds an entry to the sums, or with the sign -1 subtracts it.
 func (x *Index) count(e *Entry, sign int) {

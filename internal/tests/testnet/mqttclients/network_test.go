@@ -28,8 +28,17 @@ func TestADeviceOnAChildReachesTheParent(t *testing.T) {
 		m = c.receive()
 		equal(t, "live", []any{m.body, m.retain, m.qos}, []any{"ring", false, 2})
 
+		var bridge *client
+		if child.version == 5 {
+			bridge = parent.dial("bridge")
+			bridge.trySubscribe(v5.SubOptions{QoS: 1, RetainAsPublished: true, RetainHandling: v5.RetainDoNotSend}, nil, "home/#")
+		}
 		device.send(message{topic: "home/door", qos: 1, retain: true})
 		c.expect("")
+		if bridge != nil {
+			m = bridge.receive()
+			equal(t, "the clear, as published", []any{m.body, m.retain}, []any{"", true})
+		}
 		testnet.Eventually(t, "the clear on the parent", func() bool {
 			return strings.Contains(parent.MQSC("DISPLAY TPSTATUS('home/door') RETAINED"), "RETAINED(NO)")
 		})
