@@ -199,7 +199,11 @@ func (t target) place(u *uow, from origin, h *msghead.Head, body []byte, owner u
 		}
 		return m.enqueueStreamed(u, q, cfg, h, body, owner)
 	}
-	return q.enqueue(u, h, body, owner)
+	rc := q.enqueue(u, h, body, owner)
+	if rc == 0 && t.res != nil && t.res.hop != nil {
+		u.noteDetour(t.res.hop, from)
+	}
+	return rc
 }
 
 // enqueue adds an uncommitted index entry to the queue, and the message to u.

@@ -62,6 +62,8 @@ type Hop struct {
 	NextQMgr        string // if set, the queue manager that receives it, which is reported as ResolvedQMgrName
 	CorrelID        mqi.ID // if not zero, the CorrelId of the stored descriptor
 	Tag             string // if set, the ApplOriginData of the stored descriptor
+
+	OnePhase *Hop // if not nil, RouteMessage.InBranch has kept the message from this hop, which it takes if the branch is never prepared
 }
 
 // stamp writes the hop's fields into a descriptor that is about to be stored. The hop may be nil.

@@ -235,6 +235,7 @@ func (c *Conn) commitOnce(b *branch) XARet {
 	}
 	var err error
 	if b.work != nil {
+		c.m.endDetours(b.work)
 		if err = c.m.commit(b.work); err != nil {
 			b.forgetPlaces(c)
 		}

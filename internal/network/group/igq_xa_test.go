@@ -53,6 +53,12 @@ func (x *xaApp) commit() {
 	equal(x.t, x.XACommit(x.t.Context(), x.xid, qmgr.TMNoFlags), qmgr.XAOK)
 }
 
+func (x *xaApp) commitInOnePhase() {
+	x.t.Helper()
+	equal(x.t, x.XAEnd(x.t.Context(), x.xid, qmgr.TMSuccess), qmgr.XAOK)
+	equal(x.t, x.XACommit(x.t.Context(), x.xid, qmgr.TMOnePhase), qmgr.XAOK)
+}
+
 func TestXACommitsWithAndWithoutIGQ(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -94,11 +100,13 @@ DEFINE SUB(CHILD) TOPICSTR('hierarchy') DEST(LQ1)`, b.Name, "CLUSRCVR", b.ConnNa
 			a.MQSC("ALTER QMGR IGQ(%s)", igq)
 			for _, r := range routes {
 				t.Run(igq+"/"+r.name, func(t *testing.T) {
-					x := a.beginXA(t)
-					r.work(x)
-					x.commit()
-					b.Get("LQ1")
-					a.Drain("LOCAL")
+					for _, commit := range []func(*xaApp){(*xaApp).commit, (*xaApp).commitInOnePhase} {
+						x := a.beginXA(t)
+						r.work(x)
+						commit(x)
+						b.Get("LQ1")
+						a.Drain("LOCAL")
+					}
 				})
 			}
 		}
@@ -142,6 +150,25 @@ func TestXALeavesOtherWorkOnIGQ(t *testing.T) {
 			p.waiting(1, 1)
 			check(p, x.put(queueOD("RQ1"), 0, mqi.MQPMO_SYNCPOINT)) // a local unit of work
 			check(p, x.Commit(p.Context()))
+			p.waiting(2, 1)
+		},
+		"a commit in one phase needs no channel": func(p *paths) {
+			p.a.MQSC("DEFINE SUB(ONE) TOPICSTR('one') DEST(RQ1) PSPROP(NONE) REPLACE")
+			x := p.a.beginXA(p)
+			check(p, x.put(topicOD("one"), 0, mqi.MQPMO_SYNCPOINT))
+			check(p, x.put(queueOD("RQ1"), 0, mqi.MQPMO_SYNCPOINT))
+			x.commitInOnePhase()
+			p.waiting(2, 0)
+			p.runAgent()
+			wantTexts(p, p.received(2), "xa", "xa")
+		},
+		"what the shared queue refuses at that commit takes the channel": func(p *paths) {
+			x := p.a.beginXA(p)
+			for range 3 {
+				check(p, x.put(queueOD("RQ1"), 0, mqi.MQPMO_SYNCPOINT))
+			}
+			p.a.MQSC("ALTER QLOCAL(%s) QSGDISP(SHARED) MAXDEPTH(2)", sharedXmitQ)
+			x.commitInOnePhase()
 			p.waiting(2, 1)
 		},
 		"a copy for a subscription that follows the prepare takes the channel": func(p *paths) {

@@ -84,6 +84,12 @@ func choose(g Group, paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m 
 	if explain != nil && err == nil && path.Kind == xmitq.IGQ {
 		explain(describeDirect(g.DirectMode(), m.Persistent))
 	}
+	if m.InBranch && err == nil && path.Kind != xmitq.IGQ {
+		m.InBranch = false
+		if ordinary, rc := choose(g, paths, state, hop, m, nil); rc == 0 && ordinary.Queue == xmitq.IGQQueue {
+			hop.OnePhase = &ordinary
+		}
+	}
 	if hop.Queue = path.XmitQ; path.Kind == xmitq.IGQ {
 		_, hop.QMgrName = paths.Resolved()
 		hop.CorrelID, hop.Tag = xmitq.AgentKey(hop.QMgrName), ""
