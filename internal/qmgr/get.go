@@ -241,7 +241,7 @@ func (g *getting) stage(f *found) error {
 		m.sendReport(u, r)
 	}
 	if g.gmo.Options&mqi.MQGMO_MARK_SKIP_BACKOUT != 0 && len(refs) == 1+len(f.more) { // a backout removes the unit's own puts
-		u.skip, u.skipN = len(u.gets)-len(refs)+1, len(refs)
+		u.skip, u.skipN = int32(len(u.gets)-len(refs)+1), int32(len(refs))
 	}
 	return nil
 }

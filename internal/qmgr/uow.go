@@ -19,12 +19,12 @@ type uow struct {
 	tx store.Tx
 	effects
 
-	born time.Time
-	num  uint64    // of a connection's, for operators
-	told time.Time // when the log last said that the unit goes on for long; under Conn.mu
-	skip int       // 1 + place in gets of the message with MARK_SKIP_BACKOUT, skipN parts of it
+	born  time.Time
+	num   uint64    // of a connection's, for operators
+	told  time.Time // when the log last said that the unit goes on for long; under Conn.mu
+	skip  int32     // 1 + place in gets of the message with MARK_SKIP_BACKOUT, skipN parts of it
+	skipN int32
 
-	skipN  int
 	places map[*groupPos]groupPos // of handles in logical order, as they were before the unit
 
 	by     *Conn     // who collects the gets that the unit wakes
@@ -261,8 +261,8 @@ func (u *uow) split(at Mark) *uow {
 	}
 	rest := &uow{tx: u.tx.Split(at.ops), effects: after, born: u.born, num: u.num, told: u.told, places: u.places, quiet: u.quiet,
 		summary: u.summary}
-	if u.skip > at.gets {
-		rest.skip, rest.skipN, u.skip, u.skipN = u.skip-at.gets, u.skipN, 0, 0
+	if int(u.skip) > at.gets {
+		rest.skip, rest.skipN, u.skip, u.skipN = u.skip-int32(at.gets), u.skipN, 0, 0
 	}
 	u.places = nil
 	return rest
@@ -341,7 +341,7 @@ func (u *uow) splitSkipped() *uow {
 		return nil
 	}
 	i, end := u.skip-1, u.skip-1+u.skipN
-	kept := &uow{effects: effects{n: u.skipN}, born: u.born, num: u.num, summary: u.summary}
+	kept := &uow{effects: effects{n: int(u.skipN)}, born: u.born, num: u.num, summary: u.summary}
 	for _, g := range u.gets[i:end] {
 		kept.get(g)
 	}

@@ -36,6 +36,7 @@ func (m *Manager) makeDurable(u *uow) (bool, error) {
 		return false, err
 	}
 	if needsGroup {
+		u.putTriggers(m) // those of late copies
 		return false, m.commitShared(u)
 	}
 	if err := u.applyResets(m); err != nil {
