@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/fap"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 )
@@ -57,14 +58,14 @@ func (g portGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAtt
 	sc, _ := c.qm.ServerConn(a.Channel)
 	if err := checkTLS(c.keys, &sc, secure); err != nil {
 		c.sslEvent(&sc, ports.HostOf(a.Addr), err)
-		return auth.Identity{}, logEntryOf(err)
+		return auth.Identity{}, refusalOf(err, mqi.MQRC_NOT_AUTHORIZED)
 	}
 	err := cmp.Or(c.refuseExit(a.Channel), c.refuseEarly(a.Channel))
 	if a.Given && secure == nil && !c.plainPasswords(nc.RemoteAddr()) {
 		err = errors.New("a password needs TLS here; see PlainPasswords and PasswordProtection in qm.ini")
 	}
 	if err != nil {
-		return auth.Identity{}, &portchannel.Refusal{ID: "AMQ5540E", Err: err}
+		return auth.Identity{}, &portchannel.Refusal{ID: "AMQ5540E", Reason: mqi.MQRC_NOT_AUTHORIZED, Err: err}
 	}
 	c.early.Asks(ports.PairOf(nc.LocalAddr(), nc.RemoteAddr()), c.clk.Now())
 	return c.qm.Access().AdmitClient(ctx, a)
@@ -74,17 +75,17 @@ func (g portGate) Enter(channel string, nc net.Conn) (leave func(), err error) {
 	sc, _ := g.c.qm.ServerConn(channel)
 	host := ports.HostOf(nc.RemoteAddr().String())
 	if err := g.c.count(&sc, host); err != nil {
-		return nil, logEntryOf(err)
+		return nil, refusalOf(err, mqi.MQRC_CHANNEL_NOT_AVAILABLE)
 	}
 	g.c.early.Connected(ports.PairOf(nc.LocalAddr(), nc.RemoteAddr()))
 	return func() { g.c.uncount(&fap.Instance{Channel: channel}, host) }, nil
 }
 
-// logEntryOf converts a refusal of the client protocol.
-func logEntryOf(err error) error {
+// refusalOf converts a refusal of the client protocol.
+func refusalOf(err error, reason mqi.RC) error {
 	r, ok := errors.AsType[*fap.Refusal](err)
 	if !ok {
 		return err
 	}
-	return &portchannel.Refusal{ID: cmp.Or(r.LogID(), "AMQ9631E"), Err: r.Err}
+	return &portchannel.Refusal{ID: cmp.Or(r.LogID(), "AMQ9631E"), Reason: reason, Err: r.Err}
 }

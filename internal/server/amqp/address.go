@@ -92,7 +92,7 @@ func (e *Engine) resolve(mq *qmgr.Conn, address string, kind nodeKind, asQueue f
 	return err
 }
 
-func (c *conn) topicRoot() string { return strings.TrimSpace(c.def.Get("TPROOT")) }
+func (c *conn) topicRoot() string { return strings.TrimSpace(c.Def.Get("TPROOT")) }
 
 func (c *conn) topicDescriptor(address string) *mqi.OD {
 	od := mqi.DefaultOD()
@@ -111,14 +111,14 @@ type node struct {
 func (c *conn) openNode(mq *qmgr.Conn, t *codec.Terminus, kind nodeKind, options int32, n *node, asTopic func() error) error {
 	address := t.Address
 	if t.Dynamic && kind != topicNode {
-		if address, kind = strings.TrimSpace(c.def.Get("TMPMODEL")), queueNode; !c.e.qm.IsModel(address) {
+		if address, kind = strings.TrimSpace(c.Def.Get("TMPMODEL")), queueNode; !c.e.qm.IsModel(address) {
 			return codec.Errorf(codec.NotFound, "the channel's TMPMODEL is not a model queue")
 		}
 	}
 	return c.e.resolve(mq, address, kind, func(od *mqi.OD) (err error) {
 		name := od.ObjectName
-		od.DynamicQName, od.SelectionString = strings.TrimSpace(c.def.Get("TMPQPRFX")), selector.ForAMQP(t.Selector)
-		if n.handle, err = mq.Open(c.ctx, od, options); err == nil && od.ObjectName != name {
+		od.DynamicQName, od.SelectionString = strings.TrimSpace(c.Def.Get("TMPQPRFX")), selector.ForAMQP(t.Selector)
+		if n.handle, err = mq.Open(c.Ctx, od, options); err == nil && od.ObjectName != name {
 			t.Address, n.created = od.ObjectName, true
 		}
 		n.queue = err == nil && !c.e.isTopicAlias(od)

@@ -146,7 +146,7 @@ func (l *consumer) isClusterQueue(name string) bool {
 	od.ObjectName = name
 	var handle qmgr.Handle
 	err := l.mq.Probe(func() (err error) {
-		handle, err = l.mq.Open(l.s.c.ctx, &od, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
+		handle, err = l.mq.Open(l.s.c.Ctx, &od, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
 		return err
 	})
 	if err == nil {
@@ -215,9 +215,9 @@ func (l *consumer) stop(how ending) {
 
 func (l *consumer) run() {
 	defer close(l.done)
-	defer l.s.c.recoverPanic()
+	defer l.s.c.RecoverPanic()
 	defer l.finish()
-	defer l.s.c.recoverPanic()
+	defer l.s.c.RecoverPanic()
 	var err error
 	for err == nil {
 		err = l.settle()
@@ -226,7 +226,7 @@ func (l *consumer) run() {
 		}
 	}
 	if l.ctx.Err() == nil {
-		l.s.c.warn("AMQ9510E", "lost its link to %.200q: %v", l.address, protocolError(err))
+		l.s.c.Warn("AMQ9510E", "lost its link to %.200q: %v", l.address, protocolError(err))
 		l.requestStop(ending{detach: true, err: protocolError(err)})
 	}
 }

@@ -81,7 +81,7 @@ func (l *consumer) tooBig() error {
 // hasSpace reports whether a transfer frame can be queued, and otherwise arranges a wake-up. The caller holds conn.mu.
 func (l *consumer) hasSpace() bool {
 	c := l.s.c
-	if l.stopping != nil || c.ctx.Err() != nil { // it must not take what the client's other links back out
+	if l.stopping != nil || c.Ctx.Err() != nil { // it must not take what the client's other links back out
 		return false
 	}
 	if l.s.peerWindow > 0 && len(c.out.pending) < transferBacklog && !c.out.closed {
@@ -231,8 +231,7 @@ func (w *transferWriter) queueFrame(p []byte) int {
 		s.nextDeliveryID++
 		l.deliveryCount++
 		l.credit--
-		c.sent.Add(1)
-		c.ch.Sent.Add(1)
+		c.CountSent(1)
 		if !l.presettled {
 			s.unsettled[w.id] = delivery{consumer: l, unit: w.unit}
 			l.unsettled++

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -50,10 +49,8 @@ type clientIDOwner struct {
 func New(o portchannel.Options) *Engine {
 	e := &Engine{memory: membudget.Quota{Size: membudget.Limit() / budgetShare}, opt: o, clientIDs: map[string]*clientIDOwner{},
 		subscribers: map[string]*consumer{}, temporaryTopics: map[string]*conn{}}
-	e.Channels = portchannel.New(portchannel.Protocol{Type: channelType, Service: "SYSTEM.AMQP.SERVICE", Purge: e.purge, Describe: describe,
-		NewClient: func(ch *portchannel.Channel, d *objdef.Def, nc net.Conn) portchannel.Client {
-			return newConn(e, ch, d, nc)
-		}}, o)
+	e.Channels = portchannel.New(portchannel.Protocol{Type: channelType, Service: "SYSTEM.AMQP.SERVICE", Goodbye: "closing its connection",
+		NewClient: e.newConn, Purge: e.purge, Describe: describe}, o)
 	return e
 }
 
@@ -81,10 +78,10 @@ func (e *Engine) purge(r *executor.Request, channel, clientID string) (err error
 }
 
 // describe adds AMQP's own items to a status row.
-func describe(row map[string]string, d *objdef.Def, client portchannel.Client) {
+func describe(row map[string]string, d *objdef.Def, client *portchannel.Socket) {
 	idle := idleTimeout(d)
 	if client != nil {
-		idle = client.(*conn).idle
+		idle = client.Idle
 	} else {
 		row["TPROOT"] = d.Get("TPROOT")
 	}

@@ -20,7 +20,7 @@ var noLocalSelector = regexp.MustCompile(`(?s)^` + regexp.QuoteMeta(noLocalStart
 
 // clientOrigin is the same for all connections of one user with one client id.
 func (c *conn) clientOrigin() string {
-	sum := sha256.Sum256([]byte(c.user.User + "\x00" + c.clientID))
+	sum := sha256.Sum256([]byte(c.User.User + "\x00" + c.ClientID))
 	return hex.EncodeToString(sum[:12])
 }
 

@@ -3,13 +3,11 @@ package amqp
 import (
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
@@ -17,7 +15,6 @@ import (
 
 const (
 	maxLoginFrameSize = 8 << 10
-	loginTimeout      = 60 * time.Second
 	// minPeerIdleTimeout limits the rate of heartbeats that a client can ask for.
 	minPeerIdleTimeout = 100 * time.Millisecond
 
@@ -27,14 +24,11 @@ const (
 	saslAuthFailed = 1
 )
 
-// errRefused marks a refusal that has been logged.
-var errRefused = errors.New("the client was refused")
-
 // errTryLater marks a refusal for a passing fault.
 var errTryLater = errors.New("the client may try again")
 
-// login exchanges the protocol headers, the SASL frames if the client wants them, and the open frames.
-func (c *conn) login() error {
+// Login exchanges the protocol headers, the SASL frames if the client wants them, and the open frames.
+func (c *conn) Login() error {
 	header, err := c.in.Header()
 	var credentials access.Credentials
 	identified := false
@@ -69,11 +63,11 @@ func (c *conn) authenticate() (credentials access.Credentials, identified bool, 
 	c.sendHeader(codec.HeaderSASL)
 	c.sendSASL(codec.DescSASLMechanisms, codec.Symbols("PLAIN", "ANONYMOUS"))
 	credentials, err = c.readCredentials()
-	if identified = err == nil && credentials.Given && !c.def.Yes("USECLTID"); identified {
+	if identified = err == nil && credentials.Given && !c.Def.Yes("USECLTID"); identified {
 		err = c.identify(credentials)
 	}
 	if errors.Is(err, errTryLater) { // clients give up after any outcome but success, and retry after a closed socket
-		return credentials, identified, errRefused
+		return credentials, identified, portchannel.Quiet(errTryLater)
 	}
 	outcome := codec.Ubyte(saslOK)
 	if err != nil {
@@ -144,7 +138,7 @@ func (c *conn) readOpen() (*codec.Open, error) {
 	case open.IdleTimeout != 0 && time.Duration(open.IdleTimeout)*time.Millisecond < minPeerIdleTimeout:
 		return nil, codec.Errorf(codec.InvalidField, "idle-time-out must be at least %v", minPeerIdleTimeout)
 	}
-	c.clientID, c.frameSize, c.maxChannel = open.ContainerID, int(min(open.MaxFrameSize, maxFrameSize)), open.ChannelMax
+	c.ClientID, c.frameSize, c.maxChannel = open.ContainerID, int(min(open.MaxFrameSize, maxFrameSize)), open.ChannelMax
 	c.sole = slices.Contains(open.Desired, soleConnection)
 	c.reportsSeen = open.Properties.Lookup("product").Text() == "QpidJMS"
 	return open, nil
@@ -157,64 +151,45 @@ func (c *conn) sendOpen(refused bool) {
 	}
 	// The specification advises announcing half of the real timeout.
 	open := codec.Open{ContainerID: c.e.qm.Name(), MaxFrameSize: maxFrameSize, ChannelMax: maxSessions - 1,
-		IdleTimeout: uint32((c.idle.Milliseconds() + 1) / 2), Offered: []string{"ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS", soleConnection},
-		Properties: codec.Map(properties...)}
+		IdleTimeout: uint32((c.Idle.Milliseconds() + 1) / 2),
+		Offered:     []string{"ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS", soleConnection},
+		Properties:  codec.Map(properties...)}
 	c.send(0, open.Encode())
 	c.opened = true
 }
 
 // identify decides as which user the client runs.
-func (c *conn) identify(credentials access.Credentials) (err error) {
-	var passing bool
-	a := access.ClientAttempt{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Credentials: credentials}
-	if c.user, passing, err = c.e.Channels.Identify(c.ctx, &c.input, c.in.HasUnread(), c.def, a); passing {
-		return c.postpone(err)
-	}
-	if err != nil {
-		return c.refuse(err, reasonError(mqi.MQRC_NOT_AUTHORIZED))
+func (c *conn) identify(credentials access.Credentials) error {
+	switch passing, err := c.Identify(mqi.MQAT_AMQP, credentials, c.in.HasUnread()); {
+	case passing: // this condition makes a client reconnect
+		report := codec.Errorf(codec.ConnectionForced, "the login cannot be checked now; try again")
+		return portchannel.Quiet(errors.Join(errTryLater, report))
+	case err != nil:
+		return portchannel.Quiet(reasonError(mqi.MQRC_NOT_AUTHORIZED))
 	}
 	return nil
-}
-
-// postpone refuses a client in a way that makes it reconnect.
-func (c *conn) postpone(cause error) error {
-	report := codec.Errorf(codec.ConnectionForced, "the login cannot be checked now; try again")
-	return fmt.Errorf("%w: %w", errTryLater, c.refuse(cause, report))
 }
 
 // enter acquires what an identified client needs.
 func (c *conn) enter() error {
-	release, err := c.e.claimClientID(c.clientID, c.user.User, c.sole)
+	release, err := c.e.claimClientID(c.ClientID, c.User.User, c.sole)
 	if err != nil {
+		c.Refuse(portchannel.Refusal{ID: "AMQ5540E", Reason: mqi.MQRC_CHANNEL_NOT_AVAILABLE, Err: err})
 		report := codec.Errorf(codec.ResourceLocked, "%v", err)
 		if c.sole {
 			report.Condition, report.Field = codec.InvalidField, "container-id"
 		}
-		return c.refuse(&portchannel.Refusal{ID: "AMQ5540E", Err: err}, report)
+		return portchannel.Quiet(report)
 	}
-	c.releases = append(c.releases, release)
-	if release, err = c.e.Channels.Enter(c.ch, c.nc); err != nil {
-		return c.refuse(err, codec.Errorf(codec.ResourceLimitExceeded, "%v", err))
+	c.AtEnd(release)
+	if err := c.Enter(); err != nil {
+		return portchannel.Quiet(codec.Errorf(codec.ResourceLimitExceeded, "%v", err))
 	}
-	c.releases = append(c.releases, release)
-	if c.mq, err = c.connect(nil); err != nil {
-		return c.refuse(err, protocolError(err))
+	if c.mq, err = c.connect(nil); err != nil { // the queue manager has logged a lack of authority
+		return portchannel.Quiet(protocolError(err))
 	}
+	c.AtEnd(func() { disconnect(c.mq) })
 	c.origin = c.clientOrigin() + rand.Text()
-	c.loggedIn.Store(true)
+	c.SetLoggedIn()
 	return nil
-}
-
-// refuse logs and counts the cause, unless the queue manager has, and returns an error that carries the report for the client.
-func (c *conn) refuse(cause error, report *codec.Error) error {
-	if r, ok := errors.AsType[*portchannel.Refusal](cause); ok {
-		c.warn(r.ID, "was refused: %v", r.Err)
-		var code int32 = mqi.MQRC_CHANNEL_NOT_AVAILABLE
-		if report.Condition == codec.UnauthorizedAccess {
-			code = mqi.MQRC_NOT_AUTHORIZED
-		}
-		c.e.qm.Discards().Refused(discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: c.ch.Name,
-			Application: "a client"}, r.Error())
-	}
-	return fmt.Errorf("%w: %w", errRefused, report)
 }

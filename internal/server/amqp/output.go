@@ -73,7 +73,7 @@ func (c *conn) appendFrame(f codec.Frame) {
 	switch {
 	case c.out.closed:
 	case codec.FrameHeaderSize+len(f.Body)+len(f.Payload) > c.frameSize:
-		c.abort(codec.Errorf(codec.FrameSizeTooSmall, "a reply does not fit into a frame of %d bytes", c.frameSize))
+		c.Abort(codec.Errorf(codec.FrameSizeTooSmall, "a reply does not fit into a frame of %d bytes", c.frameSize))
 	default:
 		c.out.pending = codec.AppendFrame(c.out.pending, f)
 	}
@@ -95,16 +95,13 @@ func (c *conn) write() {
 			return
 		}
 		invariants.Blocking("writing to an AMQP client")
-		err := c.nc.SetWriteDeadline(c.deadline(max(c.idle, defaultIdleTimeout)))
-		if err == nil {
-			_, err = c.nc.Write(data)
-		}
+		_, err := c.WriteWithin(defaultIdleTimeout, data)
 		if written = data; err != nil {
 			c.locked(func() { c.out.closed, c.out.pending = true, nil })
 		}
 		// After other errors the reader finds that the peer has gone, once it has read the peer's last settlements.
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			c.abort(err)
+			c.Abort(err)
 		}
 	}
 }
@@ -138,7 +135,7 @@ func (c *conn) wakeWaiters() {
 
 // awaitOutputSpace keeps a peer that sends without reading from filling the memory with replies.
 func (c *conn) awaitOutputSpace() {
-	for c.ctx.Err() == nil {
+	for c.Ctx.Err() == nil {
 		var space signal
 		c.locked(func() {
 			if len(c.out.pending) >= maxBacklog {
@@ -151,7 +148,7 @@ func (c *conn) awaitOutputSpace() {
 		}
 		select {
 		case <-space:
-		case <-c.ctx.Done():
+		case <-c.Ctx.Done():
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (s *session) attachProducer(a, reply *codec.Attach) (link, error) {
 	case !p.relay:
 		err = c.openNode(c.mq, target, kind, mqi.MQOO_OUTPUT, &p.node, func() (err error) {
 			if err = c.checkTemporaryTopic(target.Address, false); err == nil {
-				p.node.handle, err = c.mq.Open(c.ctx, c.topicDescriptor(target.Address), mqi.MQOO_OUTPUT)
+				p.node.handle, err = c.mq.Open(c.Ctx, c.topicDescriptor(target.Address), mqi.MQOO_OUTPUT)
 			}
 			return err
 		})
@@ -170,8 +170,8 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 		p.endDelivery()
 		return nil
 	case size > c.maxMessage && !p.coordinator, size > maxControlSize && p.coordinator:
-		c.ch.Rejected.Add(1)
-		c.warn("AMQ9510E", "sent a message to %.200q that exceeds the channel's MAXMSGL of %d", p.address, c.maxMessage)
+		c.Channel.Rejected.Add(1)
+		c.Warn("AMQ9510E", "sent a message to %.200q that exceeds the channel's MAXMSGL of %d", p.address, c.maxMessage)
 		p.fail(reasonError(mqi.MQRC_MSG_TOO_BIG_FOR_CHANNEL))
 		return nil
 	case p.partial == nil && !t.More:
@@ -184,14 +184,14 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 		return p.receiveSpooled()
 	}
 	if !c.held.arriving.Resize(&p.charged, int64(p.partial.Uncounted())) {
-		c.ch.Rejected.Add(1)
-		c.warn("AMQ9510E", "lost its link to %.200q: %v", p.address, errNoMemory)
+		c.Channel.Rejected.Add(1)
+		c.Warn("AMQ9510E", "lost its link to %.200q: %v", p.address, errNoMemory)
 		p.fail(errNoMemory)
 		return nil
 	}
 	if p.partial.MustWait() {
 		c.commitPuts()
-		return c.spoolTurn.Await(c.ctx, p.partial)
+		return c.spoolTurn.Await(c.Ctx, p.partial)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (p *producer) receiveSpooled() error {
 	}
 	var memory membudget.Reservation
 	defer memory.Release()
-	data, err := p.partial.Load(c.ctx, &memory)
+	data, err := p.partial.Load(c.Ctx, &memory)
 	if err == nil {
 		p.receive(data)
 	}
@@ -262,14 +262,14 @@ func (p *producer) receive(data []byte) {
 func (a arrival) reject(cause error) {
 	p, c, err := a.from, a.from.s.c, protocolError(cause)
 	if reason(cause) == mqi.MQRC_CONNECTION_BROKEN { // the message may have been stored, so it must stay unsettled
-		c.force("the connection to the queue manager is broken")
+		c.Disconnect("the connection to the queue manager is broken")
 		return
 	}
-	c.ch.Rejected.Add(1)
+	c.Channel.Rejected.Add(1)
 	if p.relay {
-		c.warn("AMQ9510E", "could not put a message to the address in its property 'to': %v", err)
+		c.Warn("AMQ9510E", "could not put a message to the address in its property 'to': %v", err)
 	} else {
-		c.warn("AMQ9510E", "could not put a message to %.200q: %v", p.address, err)
+		c.Warn("AMQ9510E", "could not put a message to %.200q: %v", p.address, err)
 	}
 	if a.settled {
 		p.fail(err)
@@ -299,8 +299,7 @@ func (c *conn) commitPuts() {
 }
 
 func (c *conn) accept(arrivals ...arrival) {
-	c.received.Add(int64(len(arrivals)))
-	c.ch.Received.Add(int64(len(arrivals)))
+	c.CountReceived(len(arrivals))
 	ids := make([]uint32, 0, len(arrivals))
 	for i, a := range arrivals {
 		if !a.settled {

@@ -53,7 +53,7 @@ func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming
 		if c.e.isLocal(od) && c.e.qm.IsModel(od.ObjectName) { // as MQPUT1 does; opening it would create a queue
 			return mqi.E("MQPUT1", od.ObjectName, mqi.MQRC_Q_TYPE_ERROR)
 		}
-		if handle, err = c.mq.Open(c.ctx, od, mqi.MQOO_OUTPUT); err != nil {
+		if handle, err = c.mq.Open(c.Ctx, od, mqi.MQOO_OUTPUT); err != nil {
 			return err
 		}
 		defer node{handle: handle}.close(c.mq)
@@ -63,9 +63,9 @@ func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming
 	case m.due != 0:
 		return failure(c.mq.PutAt(handle, &md, &pmo, m.body, m.due))
 	case od != nil:
-		return failure(c.mq.Put1(c.ctx, od, &md, &pmo, m.body))
+		return failure(c.mq.Put1(c.Ctx, od, &md, &pmo, m.body))
 	}
-	return failure(c.mq.Put(c.ctx, handle, &md, &pmo, m.body))
+	return failure(c.mq.Put(c.Ctx, handle, &md, &pmo, m.body))
 }
 
 func (e *Engine) isLocal(od *mqi.OD) bool {

@@ -116,7 +116,7 @@ func (c *conn) undoRetired(t *transaction) {
 		l, result, restored := r.consumer, backOut, false
 		c.locked(func() {
 			switch {
-			case l.stopping != nil || c.ctx.Err() != nil:
+			case l.stopping != nil || c.Ctx.Err() != nil:
 			case r.settled:
 				result = l.rollbackOutcome()
 			case r.unit != nil || l.browse: // otherwise a failed commit has backed it out
@@ -170,9 +170,9 @@ func (c *conn) decline(result outcome, units ...*qmgr.Detached) {
 	case requeue:
 		for _, unit := range units {
 			if queue, err := c.mq.RejectDetached(unit, mqi.MQRC_BACKED_OUT); err != nil {
-				c.warn("AMQ9510E", "declined a message in a transaction, and it was backed out instead: %v", protocolError(err))
+				c.Warn("AMQ9510E", "declined a message in a transaction, and it was backed out instead: %v", protocolError(err))
 			} else {
-				c.warn("AMQ9544E", "rejected a message in a transaction; it is now on %s", queue)
+				c.Warn("AMQ9544E", "rejected a message in a transaction; it is now on %s", queue)
 			}
 		}
 	}

@@ -139,7 +139,7 @@ func (s *session) attach(a *codec.Attach) error {
 		l = refusedLink{}
 		s.c.send(s.channel, reply.Encode()) // without a terminus, which announces the detach
 		s.sendDetach(a.Handle, ending{detach: true, err: protocolError(err)})
-		s.c.warn("AMQ9510E", "could not attach a link to %.200q: %v", addressOf(a), protocolError(err))
+		s.c.Warn("AMQ9510E", "could not attach a link to %.200q: %v", addressOf(a), protocolError(err))
 	}
 	s.links[a.Handle] = l
 	s.c.links++

@@ -82,7 +82,7 @@ func (l *consumer) settle() (err error) {
 		unit, adoptErr := l.mq.Adopt(s.unit) // after a rollback it belongs to conn.mq
 		if adoptErr != nil {
 			err = cmp.Or(err, adoptErr)
-			l.s.c.force("the connection to the queue manager is broken") // which backs the unit out
+			l.s.c.Disconnect("the connection to the queue manager is broken") // which backs the unit out
 			continue
 		}
 		result := cmp.Or(s.outcome, l.defaultOutcome)
@@ -113,6 +113,6 @@ func (l *consumer) reject(unit *qmgr.Detached, why mqi.RC) error {
 	if err != nil {
 		return codec.Errorf(codec.PreconditionFailed, "a message cannot be moved to BOQNAME or DEADQ: %s", protocolError(err).Description)
 	}
-	l.s.c.warn("AMQ9544E", "did not process a message from %.200q (%s); it is now on %s", l.address, why.Name(), queue)
+	l.s.c.Warn("AMQ9544E", "did not process a message from %.200q (%s); it is now on %s", l.address, why.Name(), queue)
 	return nil
 }

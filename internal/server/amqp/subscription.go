@@ -67,12 +67,12 @@ func (c *conn) sharedName(link string, durable, global bool) string {
 	if global {
 		return subscriptionName("", name+"|global")
 	}
-	return subscriptionName(c.clientID, name)
+	return subscriptionName(c.ClientID, name)
 }
 
 // storedSource describes a durable subscription for a client that attaches without a source.
 func (c *conn) storedSource(a *codec.Attach) (*codec.Terminus, error) {
-	name, global := subscriptionName(c.clientID, a.Name), slices.Contains(a.Desired, capabilityGlobal)
+	name, global := subscriptionName(c.ClientID, a.Name), slices.Contains(a.Desired, capabilityGlobal)
 	if global {
 		name = c.sharedName(a.Name, true, true)
 	}
@@ -81,7 +81,7 @@ func (c *conn) storedSource(a *codec.Attach) (*codec.Terminus, error) {
 		return nil, reasonError(mqi.MQRC_NO_SUBSCRIPTION)
 	}
 	owner, ok := ownerOf(d)
-	if !ok || d.Get("SUBUSER") != c.user.User {
+	if !ok || d.Get("SUBUSER") != c.User.User {
 		return nil, reasonError(mqi.MQRC_IDENTITY_MISMATCH)
 	}
 	t := &codec.Terminus{Address: d.Get("TOPICSTR"), Capabilities: []string{"topic"}, Durable: 1, ExpiryPolicy: "never",
@@ -115,9 +115,9 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 	var sub subscription
 	switch {
 	case sd.Shared:
-		owner := subscriptionOwner{channel: c.ch.Name}
+		owner := subscriptionOwner{channel: c.Channel.Name}
 		if !global {
-			owner.clientID = c.clientID
+			owner.clientID = c.ClientID
 		}
 		sd.Options |= mqi.MQSO_ALTER | mqi.MQSO_FIXED_USERID
 		if sd.SubName = c.sharedName(link, durable, global); durable {
@@ -127,10 +127,10 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 		if source.Timeout, source.Durable = min(source.Timeout, maxTimeout), 1; source.Timeout > 0 {
 			source.ExpiryPolicy = "link-detach"
 		}
-		sub = subscription{name: subscriptionName(c.clientID, link), timeout: source.Timeout}
+		sub = subscription{name: subscriptionName(c.ClientID, link), timeout: source.Timeout}
 		sd.Options |= mqi.MQSO_DURABLE | mqi.MQSO_ALTER | mqi.MQSO_FIXED_USERID
-		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.Name, sub.timeout, c.clientID}.String()
-		c.e.stealSubscription(sub.name, c.user.User)
+		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.Channel.Name, sub.timeout, c.ClientID}.String()
+		c.e.stealSubscription(sub.name, c.User.User)
 	}
 	// Earlier releases stored the selector as it was sent, and without no-local. Replacing the subscription would lose messages.
 	if d := c.e.lookup(objdef.ClassSub, sub.name); d != nil && selector.FromAMQP(d.Get("SELECTOR")) == source.Selector {
@@ -139,10 +139,10 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 		}
 	}
 	attempt := sd
-	l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &attempt, 0)
+	l.node.handle, sub.handle, err = l.mq.Subscribe(c.Ctx, &attempt, 0)
 	if rc := reason(err); rc == mqi.MQRC_TOPIC_NOT_ALTERABLE || rc == mqi.MQRC_SELECTOR_NOT_ALTERABLE {
 		if err = l.replaceSubscription(sd); err == nil {
-			l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &sd, 0)
+			l.node.handle, sub.handle, err = l.mq.Subscribe(c.Ctx, &sd, 0)
 		} else if reason(err) == mqi.MQRC_SUBSCRIPTION_IN_USE {
 			err = mismatchInUse(rc)
 		}
@@ -166,7 +166,7 @@ func mismatchInUse(rc mqi.RC) error {
 // replaceSubscription removes the subscription that sd names, once a trial has shown that the new one is allowed.
 func (l *consumer) replaceSubscription(sd mqi.SD) error {
 	subscribeAndRemove := func(sd mqi.SD) error {
-		queue, sub, err := l.mq.Subscribe(l.s.c.ctx, &sd, 0)
+		queue, sub, err := l.mq.Subscribe(l.s.c.Ctx, &sd, 0)
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (l *consumer) replaceSubscription(sd mqi.SD) error {
 // stealSubscription ends the same user's earlier link to a subscription, whose client may have gone unnoticed.
 func (e *Engine) stealSubscription(name, user string) {
 	var earlier *consumer
-	if e.locked(func() { earlier = e.subscribers[name] }); earlier != nil && earlier.s.c.user.User == user {
+	if e.locked(func() { earlier = e.subscribers[name] }); earlier != nil && earlier.s.c.User.User == user {
 		earlier.stop(ending{detach: true, err: codec.Errorf(codec.LinkStolen, "the subscription was resumed by another link")})
 	}
 }

@@ -84,7 +84,7 @@ func (p *producer) control(a arrival, message []byte) {
 		err = c.commit(request.ID)
 	}
 	switch {
-	case c.ctx.Err() != nil:
+	case c.Ctx.Err() != nil:
 	case err != nil && errorDetaches:
 		p.fail(protocolError(err))
 	case err != nil:
@@ -152,19 +152,18 @@ func (c *conn) commit(id string) error {
 	if t.failure == nil && t.unit != nil {
 		t.failure = c.endUnit(t, c.mq.Commit)
 		if t.failure != nil && reason(t.failure) != mqi.MQRC_BACKED_OUT {
-			c.force("the outcome of the transaction is not known")
+			c.Disconnect("the outcome of the transaction is not known")
 			return t.failure
 		}
 	}
 	if t.failure != nil {
 		c.rollBack(id)
 		cause := protocolError(t.failure).Description
-		c.warn("AMQ9510E", "could not commit a transaction: %s", cause)
+		c.Warn("AMQ9510E", "could not commit a transaction: %s", cause)
 		return codec.Errorf(codec.TransactionRollback, "the transaction was rolled back: %s", cause)
 	}
 	c.forgetTransaction(id)
-	c.received.Add(int64(t.puts))
-	c.ch.Received.Add(int64(t.puts))
+	c.CountReceived(t.puts)
 	c.confirmRetired(t)
 	return nil
 }

@@ -42,8 +42,8 @@ func (e *Engine) checkOutput() {
 	for _, c := range conns {
 		blocked := c.out.writeBegan.Load()
 		switch {
-		case congested && blocked != 0 && e.clock.Now().Sub(c.started) > time.Duration(blocked)+limit:
-			_ = c.nc.SetWriteDeadline(time.Unix(1, 0)) // fails only if the socket is closed
+		case congested && blocked != 0 && e.clock.Now().Sub(c.Started) > time.Duration(blocked)+limit:
+			c.InterruptWrite()
 		case blocked == 0 && !exhausted:
 			c.out.wakeDeliverer()
 		}

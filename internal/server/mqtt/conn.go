@@ -4,51 +4,30 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"os"
-	"runtime/debug"
-	"sync/atomic"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/base/obs"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
-// conn is one client connection. Fields without a remark belong to the goroutine that runs Serve.
+// conn is the portchannel.Client of one connection. Fields without a remark belong to the goroutine that reads.
 type conn struct {
+	*portchannel.Socket
 	e        *Engine
-	ch       *portchannel.Channel
-	def      *objdef.Def // as it was when the client connected
-	nc       net.Conn
-	host     string
-	started  time.Time
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
 	detached chan struct{} // closed when it has left its session
 
-	// These are constant once loggedIn is set.
+	// These are constant after the login.
 	version       packet.Version
-	clientID      string
-	user          auth.Identity
-	idle          time.Duration // 0 for no timeout
-	window        int           // of messages in flight to the client
-	maxSize       int           // of packets to the client
+	window        int // of messages in flight to the client
+	maxSize       int // of packets to the client
 	noProblemInfo bool
 	session       *session
-	loggedIn      atomic.Bool
 
-	received, sent atomic.Int64
-
-	input     portchannel.Input
 	in        packet.Reader
-	arriving  int64     // of memory.arriving
-	arriveBy  time.Time // while that is not 0
-	releases  []func()  // what the login has acquired
-	resumed   *record   // during the login, the session as it was; nil if it is new
+	arriving  int64   // of memory.arriving
+	resumed   *record // during the login, the session as it was; nil if it is new
 	mq        *qmgr.TopicClient
 	puts      publisher
 	deliverer *deliverer // nil until the session has a subscription
@@ -57,105 +36,27 @@ type conn struct {
 	out output // safe for concurrent use
 }
 
-func newConn(e *Engine, ch *portchannel.Channel, d *objdef.Def, nc net.Conn) *conn {
-	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), detached: make(chan struct{})}
-	c.host, _, _ = net.SplitHostPort(nc.RemoteAddr().String())
-	c.ctx, c.cancel = context.WithCancelCause(context.Background())
-	c.input.Conn = nc
-	c.in = packet.Reader{Source: c, Max: maxConnectSize, Reserve: c.reserve}
+func (e *Engine) newConn(s *portchannel.Socket) portchannel.Client {
+	c := &conn{Socket: s, e: e, detached: make(chan struct{})}
+	c.in = packet.Reader{Source: s, Max: maxConnectSize, Reserve: c.reserve}
+	c.AtEnd(func() { close(c.detached) })
 	return c
 }
 
-// Status implements portchannel.Client.
-func (c *conn) Status() portchannel.Status {
-	s := portchannel.Status{Host: c.host, Started: c.started, Received: c.received.Load(), Sent: c.sent.Load(), LoggedIn: c.loggedIn.Load()}
-	if s.LoggedIn {
-		s.ClientID, s.User = c.clientID, c.user.User
-	}
-	return s
-}
-
-// Disconnect implements portchannel.Client.
-func (c *conn) Disconnect(why portchannel.Cause) {
-	code := packet.AdministrativeAction
-	if why == portchannel.Ending {
-		code = packet.ShuttingDown
-	}
-	c.abort(quiet{&packet.Error{Code: code, Text: string(why)}})
-}
-
-// abort makes Serve end the connection. Any goroutine may call it.
-func (c *conn) abort(cause error) {
-	if c.ctx.Err() == nil {
-		c.cancel(cause)
-		_ = c.nc.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
-	}
-}
-
-// Read reads from the socket until the login time or the keep-alive has passed, or the connection is aborted.
-func (c *conn) Read(p []byte) (int, error) {
-	deadline := c.started.Add(loginTimeout)
-	if c.loggedIn.Load() {
-		deadline = c.deadline(c.idle)
-	}
-	if c.arriving > 0 && (deadline.IsZero() || c.arriveBy.Before(deadline)) {
-		deadline = c.arriveBy
-	}
-	if err := c.nc.SetReadDeadline(deadline); err != nil {
-		return 0, err
-	}
-	if c.ctx.Err() != nil { // checked after the deadline is set, which may have replaced that of abort
-		return 0, context.Cause(c.ctx)
-	}
-	return c.input.Read(p)
-}
-
-// deadline returns none if the client has no keep-alive.
-func (c *conn) deadline(after time.Duration) time.Time {
-	if c.idle == 0 {
-		return time.Time{}
-	}
-	return c.e.clock.Now().Add(after)
-}
-
+// reserve charges a large packet to the shared memory, and limits how long its next part may take.
 func (c *conn) reserve(n int) error {
 	if !c.e.memory.arriving.Add(int64(n) - c.arriving) {
 		return packet.Errorf(packet.QuotaExceeded, "large packets that are still arriving have used up their share of the queue manager's memory")
 	}
-	c.arriving, c.arriveBy = int64(n), c.e.clock.Now().Add(minReadTimeout+time.Duration(n/minReadRate)*time.Second)
+	c.arriving, c.ReadBy = int64(n), time.Time{}
+	if n > 0 {
+		c.ReadBy = c.e.clock.Now().Add(minReadTimeout + time.Duration(n/minReadRate)*time.Second)
+	}
 	return nil
 }
 
-// recoverPanic is deferred by the connection's goroutines, so that a bug ends only this connection.
-func (c *conn) recoverPanic() {
-	if p := recover(); p != nil {
-		c.e.qm.Log().Error().Str(obs.FieldAMQ, "AMQ5008E").Str("stack", string(debug.Stack())).Msgf("MQTT connection failed: %v", p)
-		c.abort(quiet{packet.Errorf(packet.Unspecified, "the queue manager's log has the cause")})
-	}
-}
-
-// Serve runs the connection from its first byte until it is closed.
-func (c *conn) Serve() {
-	defer c.nc.Close()
-	defer c.recoverPanic()
-	defer c.end()
-	defer c.recoverPanic()
-	admitted := make(chan struct{})
-	go func() { // the login needs a deep stack, which an idle connection should not keep
-		defer close(admitted)
-		defer c.recoverPanic()
-		if err := c.login(); err != nil {
-			c.cancel(err)
-		}
-	}()
-	for <-admitted; c.ctx.Err() == nil; {
-		if err := c.nextPacket(); err != nil {
-			c.cancel(err)
-		}
-	}
-}
-
-func (c *conn) nextPacket() error {
+// Next implements portchannel.Client.
+func (c *conn) Next() error {
 	if !c.in.HasPacket() {
 		if err := c.catchUp(); err != nil {
 			return err
@@ -220,40 +121,59 @@ func (c *conn) disconnect(p packet.Raw) error {
 	return errDisconnected
 }
 
-// end completes the connection's work and leaves its session. Only then does the client see that the connection has ended.
-func (c *conn) end() {
+// Leave implements portchannel.Client.
+func (c *conn) Leave() {
 	c.in.Release()
-	c.leave()
-	report := c.logEnd(context.Cause(c.ctx))
-	var last []byte
-	switch {
-	case report == nil:
-	case c.loggedIn.Swap(false):
-		last = c.fitted(report.Text, func(why string) []byte { return packet.AppendDisconnect(nil, c.version, report.Code, why) })
-	default:
-		last = c.fitted(report.Text, func(why string) []byte { return packet.AppendRefusal(nil, c.version, connectCode(report.Code), why) })
+	if c.deliverer != nil {
+		defer c.deliverer.stop() // also after a panic
 	}
-	c.loggedIn.Store(false)
-	giveUp := c.e.clock.AfterFunc(closeTimeout, func() { c.nc.Close() })
-	defer giveUp.Stop()
-	c.closeOutput(last)
-	if report != nil && report.Code != packet.ShuttingDown && c.nc.SetReadDeadline(time.Time{}) == nil {
-		portchannel.CloseWrite(c.nc)
-		_, _ = io.Copy(io.Discard, c.nc) // it ends with an error when closeTimeout has passed
+	if c.LoggedIn() {
+		_ = c.catchUp() // it has logged a failure
 	}
 }
 
-// leave releases everything but the socket. Each step runs even if an earlier one panics.
-func (c *conn) leave() {
-	defer close(c.detached)
-	for _, release := range c.releases {
-		defer release()
+// Farewell implements portchannel.Client.
+func (c *conn) Farewell(cause error, wasLoggedIn bool) (written <-chan struct{}, drain func(io.Reader)) {
+	report, isReport := errors.AsType[*packet.Error](cause)
+	switch {
+	case isReport:
+	case errors.Is(cause, os.ErrDeadlineExceeded):
+		report = packet.Errorf(packet.KeepAliveTimeout, "the keep-alive has expired")
+	default: // the client has ended the connection
+		return c.closeOutput(nil), nil
 	}
-	if c.deliverer != nil {
-		defer c.deliverer.stop()
+	if report.Code != packet.ShuttingDown { // clients must not delay the end of the queue manager
+		drain = portchannel.Drain
 	}
-	if c.loggedIn.Load() {
-		_ = c.catchUp() // it has logged a failure
+	return c.closeOutput(c.fitted(report.Text, func(why string) []byte {
+		if wasLoggedIn {
+			return packet.AppendDisconnect(nil, c.version, report.Code, why)
+		}
+		return packet.AppendRefusal(nil, c.version, connectCode(report.Code), why)
+	})), drain
+}
+
+// Explain implements portchannel.Client.
+func (c *conn) Explain(why portchannel.Cause) error {
+	code := packet.AdministrativeAction
+	switch why {
+	case portchannel.Ending:
+		code = packet.ShuttingDown
+	case portchannel.Panicked:
+		code = packet.Unspecified
+	}
+	return &packet.Error{Code: code, Text: string(why)}
+}
+
+// Violation implements portchannel.Client.
+func (c *conn) Violation(cause error) string {
+	switch report, ok := errors.AsType[*packet.Error](cause); {
+	case !ok:
+		return ""
+	case report.Code == packet.TooLarge && c.LoggedIn():
+		return report.Text + ". The limit for a publication follows from MAXMSGL of the queue manager"
+	default:
+		return report.Text
 	}
 }
 
@@ -273,44 +193,19 @@ func (c *conn) explained(why string, encode func(why string) []byte) []byte {
 	return c.fitted(why, encode)
 }
 
-// logEnd logs why the connection ends, and returns what the client is to be told, or nil.
-func (c *conn) logEnd(cause error) *packet.Error {
-	report, isReport := errors.AsType[*packet.Error](cause)
-	_, isQuiet := errors.AsType[quiet](cause)
-	switch {
-	case isQuiet, cause == errDisconnected:
-	case isReport && report.Code == packet.TooLarge && c.loggedIn.Load():
-		c.warn("AMQ9504E", "was disconnected: %v. The limit for a publication follows from MAXMSGL of the queue manager", report)
-	case isReport:
-		c.warn("AMQ9504E", "was disconnected: %v", report)
-	case errors.Is(cause, os.ErrDeadlineExceeded):
-		c.warn("AMQ9259E", "was disconnected because it sent or read nothing for too long")
-		return packet.Errorf(packet.KeepAliveTimeout, "the keep-alive has expired")
-	case c.loggedIn.Load():
-		c.warn("AMQ9209E", "ended without DISCONNECT: %v", cause)
-	case !errors.Is(cause, io.EOF):
-		c.warn("AMQ9209E", "could not connect: %v", cause)
-	}
-	return report
-}
-
-func (c *conn) warn(id, format string, a ...any) {
-	c.e.Channels.Warn(c.ch, c.nc.RemoteAddr(), c.Status(), id, format, a...)
-}
-
 // fail logs why the queue manager cannot serve the client any longer, and returns the cause for the end of the connection.
 func (c *conn) fail(doing string, err error) error {
 	if !isFatal(err) {
-		c.warn("AMQ9510E", "was disconnected because %s failed: %v", doing, err)
+		c.Warn("AMQ9510E", "was disconnected because %s failed: %v", doing, err)
 	}
-	return quiet{reportOf(err)}
+	return portchannel.Quiet(reportOf(err))
 }
 
 // connect makes a connection to the queue manager for the client. STOP CONN on it ends the MQTT connection.
 func (c *conn) connect(reserve func(int) error) (*qmgr.TopicClient, error) {
-	o := qmgr.ConnectOptions{ApplName: c.clientID, ApplDesc: "MQTT client", Channel: c.ch.Name, ConnName: c.host, KeepsTurn: true,
+	o := qmgr.ConnectOptions{ApplName: c.ClientID, ApplDesc: "MQTT client", Channel: c.Channel.Name, ConnName: c.Host, KeepsTurn: true,
 		SkipDamaged: true, Reserve: reserve, ReserveAbove: spoolAbove, Broken: func() { c.Disconnect(portchannel.Administrator) }}
-	return c.e.qm.Subscriptions().ConnectTopicClient(c.ctx, c.user, o)
+	return c.e.qm.Subscriptions().ConnectTopicClient(c.Ctx, c.User, o)
 }
 
 // disconnect ends a connection to the queue manager without committing anything.

@@ -35,7 +35,7 @@ type round struct {
 // fetch adds messages to the round while the client can take them. It reports whether to begin another at once.
 func (d *deliverer) fetch() (more bool, err error) {
 	c, r := d.c, &d.round
-	if c.ctx.Err() != nil {
+	if c.Ctx.Err() != nil {
 		return false, nil
 	}
 	d.resendReleases()
@@ -128,7 +128,7 @@ func (d *deliverer) packetOf(src *source, stored, body []byte) (p packet.Publish
 		return p, false
 	case !packet.ValidTopic(p.Topic) || p.Size(c.version) > c.maxSize:
 		c.e.qm.Discarded(discard.Event{Reason: discard.NotForMQTT, Count: 1, Object: src.queue,
-			Detail: "client " + c.clientID + ", topic " + mqi.Cut(p.Topic, 200)})
+			Detail: "client " + c.ClientID + ", topic " + mqi.Cut(p.Topic, 200)})
 		return p, false
 	}
 	return p, true
@@ -181,8 +181,7 @@ func (d *deliverer) commitRound() error {
 func (d *deliverer) sendRound() {
 	c, r := d.c, &d.round
 	if r.messages > 0 {
-		c.sent.Add(int64(r.messages))
-		c.ch.Sent.Add(int64(r.messages))
+		c.CountSent(r.messages)
 	}
 	if r.payload != nil {
 		c.sendSpooled(r.packets, r.payload)

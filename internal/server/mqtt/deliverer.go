@@ -49,7 +49,7 @@ type deliverer struct {
 
 // newDeliverer returns a deliverer that the caller owns until it calls start.
 func newDeliverer(c *conn) (d *deliverer, err error) {
-	d = &deliverer{c: c, s: c.session, reader: copyReader{clientID: c.clientID, version: c.version}}
+	d = &deliverer{c: c, s: c.session, reader: copyReader{clientID: c.ClientID, version: c.version}}
 	d.state.Store(busy)
 	if d.mq, err = c.connect(d.reservePayload); err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (d *deliverer) run() {
 
 // work applies the client's replies, runs the job if there is one, and sends a round of messages.
 func (d *deliverer) work() (more bool) {
-	defer d.c.recoverPanic()
+	defer d.c.RecoverPanic()
 	acks, job := d.takeWork()
 	if job != nil {
 		defer job() // even after a panic, because the reader waits for it
@@ -107,8 +107,8 @@ func (d *deliverer) work() (more bool) {
 	if failed := d.endRound(); err == nil {
 		err = failed
 	}
-	if err != nil && d.c.ctx.Err() == nil {
-		d.c.abort(d.c.fail("the delivery of its messages", err))
+	if err != nil && d.c.Ctx.Err() == nil {
+		d.c.Abort(d.c.fail("the delivery of its messages", err))
 	}
 	return more || job != nil
 }

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -59,10 +58,7 @@ func New(o portchannel.Options) *Engine {
 		conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
-		Unusable: unusable,
-		NewClient: func(ch *portchannel.Channel, d *objdef.Def, nc net.Conn) portchannel.Client {
-			return newConn(e, ch, d, nc)
-		}}, o)
+		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", NamesRefused: true}, o)
 	return e
 }
 

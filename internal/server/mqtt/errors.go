@@ -5,17 +5,12 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
 // errDisconnected ends a connection normally.
-var errDisconnected = errors.New("the client has sent DISCONNECT")
-
-// quiet is a cause that has been logged, or needs no entry.
-type quiet struct{ report *packet.Error }
-
-func (q quiet) Error() string { return q.report.Text }
-func (q quiet) Unwrap() error { return q.report }
+var errDisconnected = portchannel.Quiet(errors.New("the client has sent DISCONNECT"))
 
 func reason(err error) mqi.RC {
 	_, rc := mqi.Reason(err)

@@ -26,12 +26,12 @@ func (d *deliverer) reservePayload(n int) error {
 	case m.holdsLarge():
 		return qmgr.ErrHeld
 	case n > membudget.Large:
-		if err := d.memory.Reserve(d.c.ctx, n); err != nil {
+		if err := d.memory.Reserve(d.c.Ctx, n); err != nil {
 			return err
 		}
 	default:
 		weight := min(int64(n), m.maxLoading)
-		if err := m.loading.Acquire(d.c.ctx, weight); err != nil {
+		if err := m.loading.Acquire(d.c.Ctx, weight); err != nil {
 			return err
 		}
 		d.loading = weight

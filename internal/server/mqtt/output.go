@@ -123,7 +123,7 @@ func (c *conn) write() {
 		if payload != nil && err == nil {
 			err = payload.spool.Drain(c)
 			if err != nil && !c.out.socketFailed {
-				c.abort(err)
+				c.Abort(err)
 			}
 		}
 		payload.free()
@@ -132,7 +132,7 @@ func (c *conn) write() {
 		}
 		// After other errors the reader finds that the peer has gone, once it has read the peer's last packets.
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			c.abort(err)
+			c.Abort(err)
 		}
 	}
 }
@@ -142,9 +142,8 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	invariants.Blocking("writing to an MQTT client")
 	defer c.out.writeBegan.Store(0)
 	for written := 0; n < len(p) && err == nil; n += written {
-		c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.started))))
-		_ = c.nc.SetWriteDeadline(c.deadline(max(c.idle, minWriteTimeout))) // the write reports a closed socket
-		written, err = c.nc.Write(p[n:min(n+maxWrite, len(p))])
+		c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.Started))))
+		written, err = c.WriteWithin(minWriteTimeout, p[n:min(n+maxWrite, len(p))])
 	}
 	c.out.socketFailed = err != nil
 	return n, err
@@ -189,10 +188,10 @@ func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *la
 
 // awaitOutputSpace keeps a peer that sends without reading from filling the memory with replies.
 func (c *conn) awaitOutputSpace() {
-	for taken := c.outputFullUntil(); taken != nil && c.ctx.Err() == nil; taken = c.outputFullUntil() {
+	for taken := c.outputFullUntil(); taken != nil && c.Ctx.Err() == nil; taken = c.outputFullUntil() {
 		select {
 		case <-taken:
-		case <-c.ctx.Done():
+		case <-c.Ctx.Done():
 		}
 	}
 }
@@ -208,14 +207,8 @@ func (c *conn) outputFullUntil() <-chan struct{} {
 	return o.reader
 }
 
-// closeOutput queues the last packet, and waits until everything is written or the socket is closed.
-func (c *conn) closeOutput(last []byte) {
-	if writer := c.sendLast(last); writer != nil {
-		<-writer
-	}
-}
-
-func (c *conn) sendLast(last []byte) (writer <-chan struct{}) {
+// closeOutput queues the last packet, and drops further ones. It returns output.writer.
+func (c *conn) closeOutput(last []byte) (writer <-chan struct{}) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
 	c.addOutput(last)

@@ -67,7 +67,7 @@ func (src *source) Own(any) bool {
 	if !d.state.CompareAndSwap(idle, busy) {
 		return false
 	}
-	if d.c.ctx.Err() == nil && !d.c.e.memory.holdsLarge() && d.c.hasSpace(0, nil) {
+	if d.c.Ctx.Err() == nil && !d.c.e.memory.holdsLarge() && d.c.hasSpace(0, nil) {
 		return true
 	}
 	d.disown()

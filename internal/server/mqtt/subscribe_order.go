@@ -63,6 +63,6 @@ func (c *conn) awaitSubscribe(topic string) {
 	select {
 	case <-p.done:
 	case <-c.e.clock.After(maxSubscribeWait):
-	case <-c.ctx.Done():
+	case <-c.Ctx.Done():
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 )
 
 func TestLiteralPrefix(t *testing.T) {
@@ -20,7 +21,7 @@ func TestLiteralPrefix(t *testing.T) {
 
 func TestAPublisherWaitsOnlyBrieflyForAMatchingSubscribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &conn{e: &Engine{clock: clock.Real()}, ctx: t.Context()}
+		c := &conn{e: &Engine{clock: clock.Real()}, Socket: &portchannel.Socket{Ctx: t.Context()}}
 		waits := func(when, topic string, want time.Duration) {
 			began := time.Now()
 			c.awaitSubscribe(topic)

@@ -2,14 +2,15 @@ package portchannel
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
@@ -19,78 +20,134 @@ type Gate interface {
 	// Accept passes on the connections that are not blocked, with TLS if the peer starts it. It returns once ctx has
 	// ended and l is closed.
 	Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn))
-	// Identify applies the TLS attributes, CHLAUTH and CONNAUTH. It has logged any error that is not a *Refusal.
+	// Identify applies the TLS attributes, CHLAUTH and CONNAUTH. It has logged and counted any error that is not a *Refusal.
 	Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error)
 	// Enter counts an identified client against the instance limits.
 	Enter(channel string, nc net.Conn) (leave func(), err error)
 }
 
-// Refusal is a reason to refuse a client, with the identifier of its log entry.
+// Refusal is a reason to refuse a client.
 type Refusal struct {
-	ID  string
-	Err error
+	ID     string // of its log entry
+	Reason mqi.RC // under which qmgrd top reports it, or 0
+	Err    error
 }
 
 func (r *Refusal) Error() string { return r.Err.Error() }
 
-// Identify decides as which user a client runs. Its id is a.ApplName. A login name counts only if its password is checked.
+// Refuse logs a refused login, and adds it to the recent refusals, which qmgrd top reports. The protocol then ends the connection
+// with a Quiet cause.
+func (s *Socket) Refuse(r Refusal) {
+	s.Warn(r.ID, "was refused: %v", r.Err)
+	s.count(r)
+}
+
+// RefuseID is Refuse for a cause that concerns the client id or its user, rather than the channel.
+func (s *Socket) RefuseID(r Refusal) {
+	s.Warn(r.ID, "was refused as client %q: %v", s.ClientID, r.Err)
+	s.count(r)
+}
+
+func (s *Socket) count(r Refusal) {
+	if r.Reason == 0 {
+		return
+	}
+	code, application := int32(r.Reason), "a client"
+	if s.set.protocol.NamesRefused {
+		application = s.ClientID
+	}
+	d := discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: s.Channel.Name, Application: application}
+	s.set.qm.Discards().Refused(d, r.Error())
+}
+
+// refuseIfNew calls Refuse unless the queue manager has logged and counted the error.
+func (s *Socket) refuseIfNew(err error) {
+	if r, ok := errors.AsType[*Refusal](err); ok {
+		s.Refuse(*r)
+	}
+}
+
+// Identify sets User, or refuses the client. A login name counts only if its password is checked.
 // sentMore says that the caller has buffered further input, which is served even if the client has disconnected.
-// passing says that the client may try again. The caller logs a *Refusal.
-func (s *Set) Identify(ctx context.Context, in *Input, sentMore bool, d *objdef.Def, a access.ClientAttempt) (
-	id auth.Identity, passing bool, err error) {
-	if a.Given && !sentMore {
+// passing says that a refused client may try again.
+func (s *Socket) Identify(applType int32, credentials access.Credentials, sentMore bool) (passing bool, err error) {
+	ctx := s.Ctx
+	if credentials.Given && !sentMore {
 		var release func()
-		ctx, release = in.untilHangUp(ctx)
+		ctx, release = s.untilHangUp()
 		defer release()
 	}
-	a.Channel, a.Addr = d.Name, in.Conn.RemoteAddr().String()
-	rules := s.qm.Access().ConnAuth()
+	passing, err = s.identify(ctx, &access.ClientAttempt{Channel: s.Channel.Name, Addr: s.nc.RemoteAddr().String(), ApplName: s.ClientID,
+		ApplType: applType, Credentials: credentials})
+	s.refuseIfNew(err)
+	return passing, err
+}
+
+func (s *Socket) identify(ctx context.Context, a *access.ClientAttempt) (passing bool, err error) {
+	if err := s.set.unusable(s.Def); err != nil { // it has been altered since its start
+		return true, &Refusal{"AMQ9510E", mqi.MQRC_CHANNEL_NOT_AVAILABLE, fmt.Errorf("the channel cannot be used: %w", err)}
+	}
+	rules := s.set.qm.Access().ConnAuth()
 	checksPasswords := rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone
-	if d.Yes("USECLTID") {
-		a.User = a.ApplName
+	if s.Def.Yes("USECLTID") {
+		a.User = s.ClientID
 	} else if checksPasswords {
 		a.User = a.Credentials.User
 	}
-	if !objdef.Blank(d.Get("JAASCFG")) && !(a.Given && checksPasswords) {
-		return id, false, &Refusal{"AMQ5540E", errors.New("the channel has JAASCFG, so it needs a password, and a CONNAUTH that checks it")}
+	if !objdef.Blank(s.Def.Get("JAASCFG")) && !(a.Given && checksPasswords) {
+		return false, &Refusal{"AMQ5540E", mqi.MQRC_NOT_AUTHORIZED,
+			errors.New("the channel has JAASCFG, so it needs a password, and a CONNAUTH that checks it")}
 	}
-	if id, err = s.gate.Identify(ctx, in.Conn, &a); err == nil && s.qm.Access().ConnAuth() != rules {
-		return id, true, &Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")}
+	s.User, err = s.set.gate.Identify(ctx, s.nc, a)
+	if err == nil && s.set.qm.Access().ConnAuth() != rules {
+		return true, &Refusal{"AMQ5540E", mqi.MQRC_CHANNEL_NOT_AVAILABLE, errors.New("CONNAUTH changed during the login")}
 	}
 	_, rc := mqi.Reason(err)
-	return id, rc == mqi.MQRC_Q_MGR_NOT_AVAILABLE, err
+	return rc == mqi.MQRC_Q_MGR_NOT_AVAILABLE, err
 }
 
-// Enter counts an identified client against the instance limits.
-func (s *Set) Enter(ch *Channel, nc net.Conn) (leave func(), err error) {
-	return s.gate.Enter(ch.Name, nc)
+// Enter counts an identified client against the instance limits until its connection ends, or refuses it.
+func (s *Socket) Enter() error {
+	leave, err := s.set.gate.Enter(s.Channel.Name, s.nc)
+	if err != nil {
+		s.refuseIfNew(err)
+		return err
+	}
+	s.AtEnd(leave)
+	return nil
 }
 
-// Warn logs an entry about a client. Repeated entries are counted instead.
-func (s *Set) Warn(ch *Channel, addr net.Addr, c Status, id, format string, a ...any) {
-	log, name := s.qm.Log(), ch.Name
-	summary := func(left int) {
-		log.Warn().Str(obs.FieldAMQ, id).Str("channel", name).Msgf("%s channel %s: %d more entries of this kind were left out", s.Type(), name, left)
-	}
-	if !s.repeats.Allow(id+name, summary) {
-		return
-	}
-	entry := log.Warn().Str(obs.FieldAMQ, id).Str("channel", name).Stringer("address", addr)
-	if c.LoggedIn {
-		entry = entry.Str("clientid", c.ClientID).Str("user", c.User)
-	}
-	entry.Msgf("%s client at %s on channel %s %s", s.Type(), c.Host, name, fmt.Sprintf(format, a...))
-}
+var errHungUp = errors.New("the client has disconnected")
 
-// CloseWrite ends the output of a socket. The caller then reads until the peer closes: closing a socket with unread data would
-// reset it, and the peer could lose the last reply.
-func CloseWrite(nc net.Conn) {
-	switch nc := nc.(type) { // an error means that the peer has gone, which the next read reports
-	case *tls.Conn:
-		_ = nc.CloseWrite()
-	case interface{ Socket() *net.TCPConn }:
-		if socket := nc.Socket(); socket != nil {
-			_ = socket.CloseWrite()
+// untilHangUp returns a context for a login whose client has sent nothing more so far. It ends if the client disconnects while the
+// login waits in auth.Await, unless the client sends something first. The caller must call release.
+func (s *Socket) untilHangUp() (_ context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(s.Ctx)
+	policy := func(wait func()) bool {
+		if len(s.ahead) == 0 {
+			defer s.watch(cancel)()
 		}
+		wait()
+		return true
+	}
+	return auth.WithWaitPolicy(ctx, policy), func() { cancel(nil) }
+}
+
+// watch reads one byte in the background. Only a read can tell data from the end of a TLS connection.
+func (s *Socket) watch(cancel context.CancelCauseFunc) (stop func()) {
+	_ = s.nc.SetReadDeadline(time.Time{}) // fails only if the socket is closed, which the read reports
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		next := make([]byte, 1)
+		n, err := s.nc.Read(next)
+		s.ahead = next[:n]
+		if n == 0 && err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			cancel(errHungUp)
+		}
+	}()
+	return func() {
+		_ = s.nc.SetReadDeadline(expired)
+		<-done
 	}
 }

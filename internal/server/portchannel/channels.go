@@ -1,5 +1,5 @@
-// Package portchannel runs the channels that listen on ports of their own, those of types AMQP and MQTT. It has their ports, admission,
-// commands, status and metrics. The protocols' packages serve the connections.
+// Package portchannel runs the channels that listen on ports of their own, those of types AMQP and MQTT. It has their ports, sockets,
+// admission, commands, status and metrics. The protocols' packages read and write the frames and packets.
 package portchannel
 
 import (
@@ -34,44 +34,19 @@ type Options struct {
 type Protocol struct {
 	Type    string // CHLTYPE
 	Service string // that scripts for IBM MQ start first; STOP SERVICE stops the channels
+	Goodbye string // what a client that vanishes has omitted, for the log
+	// NamesRefused says that qmgrd top shows the id of a refused client.
+	NamesRefused bool
 	// Hosted says that the executor keeps the state of Service. While that runs without a program, a new channel starts at once.
 	Hosted bool
 
-	NewClient func(ch *Channel, d *objdef.Def, nc net.Conn) Client
+	NewClient func(*Socket) Client
 	// Purge deletes what the queue manager keeps for the disconnected clients that match an id.
 	Purge func(r *executor.Request, channel, clientID string) error
 
 	// These may be nil.
-	Unusable func(d *objdef.Def) error                                 // says why a channel cannot start
-	Describe func(row map[string]string, d *objdef.Def, client Client) // adds to a status row; client is nil for the channel's
-}
-
-// Client is one connection.
-type Client interface {
-	// Serve runs the connection until it is closed.
-	Serve()
-	// Disconnect makes Serve return. It does not wait.
-	Disconnect(why Cause)
-	Status() Status
-}
-
-// Cause is why the queue manager disconnects a client.
-type Cause string
-
-// The causes.
-const (
-	Ending        Cause = "the queue manager is ending"
-	Stopped       Cause = "the channel was stopped"
-	Administrator Cause = "an administrator has ended the connection"
-	Purged        Cause = "an administrator has purged the client"
-)
-
-// Status describes a connection. ClientID and User are blank until it has logged in.
-type Status struct {
-	Host, ClientID, User string
-	LoggedIn             bool
-	Started              time.Time
-	Received, Sent       int64
+	Unusable func(d *objdef.Def) error                                  // says why a channel cannot start
+	Describe func(row map[string]string, d *objdef.Def, client *Socket) // adds to a status row; client is nil for the channel's
 }
 
 // Set is all channels of one type.
@@ -97,10 +72,10 @@ type Channel struct {
 	Received, Sent, Rejected atomic.Int64
 
 	// Under Set.mu.
-	port    *port                    // nil while the channel is stopped
-	unbound string                   // why it could not listen again after a restart, until it does or is stopped
-	failure error                    // likewise, but also after START CHANNEL, which is not tried again
-	clients map[Client]chan struct{} // closed when Serve has returned
+	port    *port                     // nil while the channel is stopped
+	unbound string                    // why it could not listen again after a restart, until it does or is stopped
+	failure error                     // likewise, but also after START CHANNEL, which is not tried again
+	clients map[*Socket]chan struct{} // closed when serve has returned
 }
 
 // port is one run of a channel.
@@ -256,12 +231,14 @@ func (s *Set) accepted(ch *Channel, nc net.Conn) {
 		nc.Close()
 		return
 	}
-	c, done := s.protocol.NewClient(ch, d, nc), make(chan struct{})
+	c, done := NewSocket(nc, s.qm.Clock()), make(chan struct{})
+	c.set, c.Channel, c.Def = s, ch, d
+	c.client = s.protocol.NewClient(c)
 	s.locked(func() { ch.clients[c] = done })
 	s.wg.Go(func() {
 		defer close(done)
 		defer s.locked(func() { delete(ch.clients, c) })
-		c.Serve()
+		c.serve()
 	})
 }
 
@@ -276,7 +253,7 @@ func (s *Set) channel(name string) *Channel {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.channels[name] == nil {
-		s.channels[name] = &Channel{Name: name, clients: map[Client]chan struct{}{}}
+		s.channels[name] = &Channel{Name: name, clients: map[*Socket]chan struct{}{}}
 	}
 	return s.channels[name]
 }
@@ -297,7 +274,7 @@ func (s *Set) allChannels() []*Channel {
 	return slices.SortedFunc(maps.Values(s.channels), func(a, b *Channel) int { return strings.Compare(a.Name, b.Name) })
 }
 
-func (s *Set) clientsOf(ch *Channel) map[Client]chan struct{} {
+func (s *Set) clientsOf(ch *Channel) map[*Socket]chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(ch.clients)

@@ -207,7 +207,7 @@ func (s *Set) purgeCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 func (s *Set) disconnect(ch *Channel, clientID, host string, why Cause) int {
 	var ending []chan struct{}
 	for c, done := range s.clientsOf(ch) {
-		if c.Status().matches(clientID, host) {
+		if c.matches(clientID, host) {
 			c.Disconnect(why)
 			ending = append(ending, done)
 		}

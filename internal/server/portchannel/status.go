@@ -32,34 +32,29 @@ func (s *Set) StatusRows(r *executor.Request) (rows []map[string]string) {
 			rows = append(rows, s.describe(s.channelRow(ch, d, len(clients)), d, nil))
 			continue
 		}
-		slices.SortFunc(clients, func(a, b clientStatus) int {
+		slices.SortFunc(clients, func(a, b *Socket) int {
 			return cmp.Or(strings.Compare(a.ClientID, b.ClientID), a.Started.Compare(b.Started))
 		})
 		for _, c := range clients {
 			if c.matches(id, host) {
-				rows = append(rows, s.describe(s.clientRow(ch, c.Status), d, c.client))
+				rows = append(rows, s.describe(s.clientRow(ch, c), d, c))
 			}
 		}
 	}
 	return rows
 }
 
-type clientStatus struct {
-	Status
-	client Client
-}
-
 // loggedIn returns the connections that have logged in.
-func (s *Set) loggedIn(ch *Channel) (list []clientStatus) {
+func (s *Set) loggedIn(ch *Channel) (list []*Socket) {
 	for c := range s.clientsOf(ch) {
-		if status := c.Status(); status.LoggedIn {
-			list = append(list, clientStatus{status, c})
+		if c.LoggedIn() {
+			list = append(list, c)
 		}
 	}
 	return list
 }
 
-func (s *Set) describe(row map[string]string, d *objdef.Def, c Client) map[string]string {
+func (s *Set) describe(row map[string]string, d *objdef.Def, c *Socket) map[string]string {
 	if s.protocol.Describe != nil {
 		s.protocol.Describe(row, d, c)
 	}
@@ -79,15 +74,15 @@ func (s *Set) channelRow(ch *Channel, d *objdef.Def, connections int) map[string
 	return row
 }
 
-func (s *Set) clientRow(ch *Channel, c Status) map[string]string {
+func (s *Set) clientRow(ch *Channel, c *Socket) map[string]string {
 	return map[string]string{"CHANNEL": ch.Name, "CHLTYPE": s.Type(), "CURRENT": "YES", "STATUS": "RUNNING", "CLIENTID": c.ClientID,
-		"CONNAME": c.Host, "MCAUSER": c.User, "CHSTADA": objdef.DateOrBlank(c.Started), "CHSTATI": objdef.TimeOrBlank(c.Started),
-		"MSGRCVD": decimal(c.Received), "MSGSNT": decimal(c.Sent)}
+		"CONNAME": c.Host, "MCAUSER": c.User.User, "CHSTADA": objdef.DateOrBlank(c.Started), "CHSTATI": objdef.TimeOrBlank(c.Started),
+		"MSGRCVD": decimal(c.received.Load()), "MSGSNT": decimal(c.sent.Load())}
 }
 
 // matches applies a command's CLIENTID and CONNAME, either of which may be blank.
-func (c Status) matches(clientID, host string) bool {
-	return (clientID == "" || c.LoggedIn && Matches(clientID, c.ClientID)) && (Matches(host, c.Host) || executor.SameHost(host, c.Host))
+func (s *Socket) matches(clientID, host string) bool {
+	return (clientID == "" || s.LoggedIn() && Matches(clientID, s.ClientID)) && (Matches(host, s.Host) || executor.SameHost(host, s.Host))
 }
 
 // Traffic calls fn with the STATUS of each channel that has one, and the number of messages that it has received and sent.
