@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
@@ -26,7 +27,7 @@ func helpCommand(e *cli.Env) *cobra.Command {
 			"It explains reason codes and message identifiers. If a word is also a command, that comes first.\n" +
 			"A file that a message names, such as docs/http.md, is a page too. At a terminal, a long text goes to $PAGER or less.",
 		Example: cli.Examples("qmgrd help index", "qmgrd help getting-started", "qmgrd help channels#troubleshooting",
-			"qmgrd help poison messages", "qmgrd help 2035"),
+			"qmgrd help poison messages", "qmgrd help 2035", "qmgrd help DiskNearlyFull"),
 		ValidArgsFunction: func(c *cobra.Command, args []string, prefix string) (words []string, _ cobra.ShellCompDirective) {
 			if parent, rest, err := c.Root().Find(args); err == nil && len(rest) == 0 {
 				for _, sub := range parent.Commands() {
@@ -60,7 +61,11 @@ func helpText(e *cli.Env, root *cobra.Command, words []string) string {
 	if text := commandHelp(e, root, words); text != "" {
 		parts = append(parts, text)
 	}
-	if page, found := cli.Manual().Page(strings.Join(words, "-")); found {
+	name := strings.Join(words, "-")
+	if section, isAlert := diagnosis.SectionOfAlert(name); isAlert {
+		name = section
+	}
+	if page, found := cli.Manual().Page(name); found {
 		parts = append(parts, page.Text(e.Columns()))
 	} else if results := cli.Manual().Search(strings.Join(words, " ")); parts != nil && results.Total > 0 {
 		parts = append(parts, "In the manual:\n", results.Text(e.Columns(), relatedHits))

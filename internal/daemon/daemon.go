@@ -63,6 +63,7 @@ type daemon struct {
 	created bool // by this start
 
 	controllerWarning string // why amqzxma0 does not run
+	diskCheck         diskCheck
 
 	multi    *multiInstance // nil unless a standby is permitted
 	ha       *replication   // nil unless the queue manager is replicated

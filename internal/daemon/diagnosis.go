@@ -6,7 +6,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/network/inquiry"
 	"github.com/qmgrd/qmgrd/internal/server/web"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -14,31 +13,21 @@ import (
 
 func (d *daemon) examiner() *diagnosis.Examiner {
 	e := &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows,
-		Process: []diagnosis.Source{d.security, processFindings{d}}}
+		Process: processFindings{d}}
 	for _, set := range d.ownPorts {
 		e.Ports = append(e.Ports, set)
 	}
 	return e
 }
 
-// processFindings reports the listeners, the queue-sharing group and the other instances.
+// processFindings reports the queue manager itself.
 type processFindings struct{ d *daemon }
 
 // Findings implements diagnosis.Source.
 func (p processFindings) Findings(bool) []diagnosis.Finding {
-	d := p.d
-	list := append(d.listenerFindings(), d.ha.certificateFindings()...)
-	if group := d.qm.Group(); group != nil && d.qm.GroupProblem() == nil { // that has its own finding
-		for _, text := range group.Warnings() {
-			list = append(list, d.managerFinding(false, diagnosis.GroupWarning, text))
-		}
-	}
-	if d.multi != nil {
-		for _, text := range qmdir.StandbyWarnings(d.dir) {
-			list = append(list, d.managerFinding(false, diagnosis.StandbyNotReady, text))
-		}
-	}
-	return list
+	var status api.Status
+	p.d.ha.addStatus(&status)
+	return p.d.ownFindings(status.NativeHA)
 }
 
 func (d *daemon) newInquiries() *inquiry.Service {
@@ -47,12 +36,10 @@ func (d *daemon) newInquiries() *inquiry.Service {
 
 // findings does without statusNow, because the command server runs before the start is complete.
 func (d *daemon) findings(admin bool) []diagnosis.Finding {
-	var status api.Status
-	d.ha.addStatus(&status)
 	listens := len(d.listeners.Bound()) > 0 || d.sim.Listener != nil
-	list := web.Findings(d.examiner(), network{d}.Channels(), status.NativeHA, listens, admin)
+	list := web.Findings(d.examiner(), network{d}.Channels(), listens, admin)
 	if !d.commands.Running() {
-		list = append(list, diagnosis.Finding{Kind: "queue manager", Name: d.opt.Name, Problem: "Command server stopped",
+		list = append(list, diagnosis.Finding{Kind: "queue manager", Name: d.opt.Name, Problem: diagnosis.NoCommandServer,
 			Cause: "other queue managers show this one as unknown; run strmqcsv"})
 	}
 	return list

@@ -33,16 +33,6 @@ func (d *daemon) addGroup(f *features) error {
 	return err
 }
 
-func (d *daemon) groupWarnings() []string {
-	if group := d.qm.Group(); group != nil {
-		return group.Warnings()
-	}
-	if err := d.qm.GroupProblem(); err != nil {
-		return []string{err.Error()}
-	}
-	return nil
-}
-
 // finishGroupStart follows the start-up scripts.
 func (up *startup) finishGroupStart() {
 	if err := up.qm.GroupProblem(); err != nil && up.qm.Group() == nil {

@@ -132,7 +132,7 @@ func (r *replication) addFeature(f *features) error {
 	return nil
 }
 
-// addStatus adds the instances, and what is wrong with them, to a status. r may be nil.
+// addStatus adds the instances to a status. r may be nil.
 func (r *replication) addStatus(st *api.Status) {
 	if r == nil {
 		return
@@ -149,22 +149,6 @@ func (r *replication) addStatus(st *api.Status) {
 	}
 	if err := r.stuck(); err != nil {
 		st.NativeHA.Waiting = err.Error()
-	}
-	certificates := certificateWarnings(r.certificateFindings())
-	if st.NativeHA.Waiting != "" {
-		st.Warnings = append(append(st.Warnings, st.NativeHA.Waiting), certificates...)
-		return
-	}
-	st.Warnings = append(st.Warnings, certificates...)
-	st.Warnings = append(st.Warnings, instance.GroupWarnings(st.NativeHA)...)
-	for _, other := range st.NativeHA.Instances {
-		st.Warnings = append(st.Warnings, damageWarnings("instance "+other.Name, "it waits for a good copy", other.Damaged, other.Repairs)...)
-		if other.NotReady != "" && len(st.NativeHA.Instances) > 1 {
-			st.Warnings = append(st.Warnings, "instance "+other.Name+" could not take over: "+other.NotReady)
-		}
-		if other.Progress != "" {
-			st.Warnings = append(st.Warnings, "instance "+other.Name+" is "+other.Progress)
-		}
 	}
 }
 

@@ -106,11 +106,8 @@ func (d *daemon) channelSamples(emit func(obs.Sample)) {
 	}
 }
 
-// listenerWarnings says which LISTENER objects and AMQP or MQTT channels could not bind their address.
-func (d *daemon) listenerWarnings() (warnings []string) {
-	for _, f := range d.listenerFindings() {
-		warnings = append(warnings, "listener "+f.Name+" "+f.Cause)
-	}
+// portWarnings words for the status those findings of AMQP and MQTT channels whose address is tried again.
+func (d *daemon) portWarnings() (warnings []string) {
 	for _, set := range d.ownPorts {
 		set.Unbound(func(channel, why string) { warnings = append(warnings, set.Type()+" channel "+channel+" "+why) })
 	}
@@ -121,7 +118,7 @@ func (d *daemon) listenerFindings() (list []diagnosis.Finding) {
 	for _, o := range d.qm.List("*", qmgr.ClassListener) {
 		if st, _ := o.RunStatus(); st.Failure != "" {
 			list = append(list, diagnosis.Finding{Severe: true, Kind: "listener", Name: o.Name,
-				Problem: diagnosis.NotListening, Cause: st.Failure})
+				Problem: diagnosis.NotListening, Cause: st.Failure, Warning: "listener " + o.Name + " " + st.Failure})
 		}
 	}
 	return list

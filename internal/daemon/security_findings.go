@@ -24,26 +24,19 @@ const (
 	keyCheckLifetime = time.Minute
 )
 
-// Findings implements diagnosis.Source.
-func (s *security) Findings(bool) []diagnosis.Finding {
-	return append(s.sourceFindings(), s.certificateFindings()...)
+func (s *security) findings() []diagnosis.Finding {
+	return append(s.sourceFindings(), limitWarnings(s.certificateFindings())...)
 }
 
-func (s *security) statusWarnings() (warnings []string) {
-	for _, f := range s.sourceFindings() {
-		warnings = append(warnings, f.Cause)
+// limitWarnings keeps the Warning of the first certificates, and counts the rest in that of the next.
+func limitWarnings(findings []diagnosis.Finding) []diagnosis.Finding {
+	for i := maxCertificateWarnings; i < len(findings); i++ {
+		findings[i].Warning = ""
 	}
-	return append(warnings, certificateWarnings(s.certificateFindings())...)
-}
-
-func certificateWarnings(findings []diagnosis.Finding) (warnings []string) {
-	for i, f := range findings {
-		if i == maxCertificateWarnings {
-			return append(warnings, fmt.Sprintf("%d more certificates are not valid or expire soon; see the error log", len(findings)-i))
-		}
-		warnings = append(warnings, f.Cause)
+	if more := len(findings) - maxCertificateWarnings; more > 0 {
+		findings[maxCertificateWarnings].Warning = fmt.Sprintf("%d more certificates are not valid or expire soon; see the error log", more)
 	}
-	return warnings
+	return findings
 }
 
 // sourceFindings reports the sources of identities and keys that cannot be used, or differ from what is in effect.
@@ -56,10 +49,6 @@ func (s *security) sourceFindings() (list []diagnosis.Finding) {
 		list = append(list, s.managerFinding(true, diagnosis.RefusesLogins, f.Text+": "+f.Fix[0]))
 	}
 	return list
-}
-
-func (p *process) managerFinding(severe bool, problem, cause string) diagnosis.Finding {
-	return diagnosis.Finding{Severe: severe, Kind: "queue manager", Name: p.opt.Name, Problem: problem, Cause: cause}
 }
 
 func (s *security) connAuthFindings() (list []diagnosis.Finding) {
@@ -164,11 +153,11 @@ func (s *security) certificateFindings() []diagnosis.Finding {
 }
 
 func lapseFinding(l tlsconfig.Lapse, cause string) diagnosis.Finding {
-	problem := "Expires soon"
+	problem := diagnosis.ExpiresSoon
 	if l.Invalid {
-		problem = "Not valid"
+		problem = diagnosis.NotValid
 	}
-	return diagnosis.Finding{Kind: "certificate", Name: l.Label, Problem: problem, Cause: cause}
+	return diagnosis.Finding{Kind: "certificate", Name: l.Label, Problem: problem, Cause: cause, Warning: cause}
 }
 
 // certificateFindings reports the certificates of this instance's replication links.
@@ -179,5 +168,5 @@ func (r *replication) certificateFindings() (list []diagnosis.Finding) {
 	for _, l := range r.instance.Load().Lapses(r.clk.Now()) {
 		list = append(list, lapseFinding(l, "replication "+l.Text+"; replace it in KeyRepository, and restart this instance"))
 	}
-	return list
+	return limitWarnings(list)
 }

@@ -42,6 +42,7 @@ func (d *daemon) startingStatus() api.Status {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
 	d.ha.addStatus(&st)
+	st.Warnings = warningsOf(d.ha.findings(st.NativeHA))
 	if step := d.progress.String(); step != "" && s.Phase != lifecycle.Waiting {
 		st.Warnings = append(st.Warnings, step)
 	}
@@ -85,41 +86,19 @@ func (d *daemon) statusNow() api.Status {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
 	st.Awaited = d.quiesceWarnings()
-	st.Warnings = slices.Concat(st.Awaited, d.listenerWarnings())
-	if d.controllerWarning != "" {
-		st.Warnings = append(st.Warnings, d.controllerWarning)
-	}
-	st.Warnings = append(st.Warnings, d.security.statusWarnings()...)
-	st.Warnings = append(st.Warnings, d.groupWarnings()...)
-	if d.multi != nil {
-		st.Warnings = append(st.Warnings, qmdir.StandbyWarnings(d.dir)...)
-	}
-	st.Warnings = append(st.Warnings, d.heldPublicationWarnings()...)
-	st.Warnings = append(st.Warnings, d.pubsubWarnings()...)
-	if err := d.isolation(); err != nil {
-		st.Warnings = append(st.Warnings, err.Error())
-	}
 	d.ha.addStatus(&st)
-	stats := d.store.Stats()
-	if d.qm.DiskFull() || diagnosis.NoSpaceForPuts(stats) {
-		st.Warnings = append(st.Warnings, "the disk is full: operations that need space are refused")
-	}
-	if d.ha == nil { // the status of the instances has it
-		remedy := "stop the queue manager and run qmgrd check " + d.opt.Name + ", then restore a backup or start with --accept-loss"
-		st.Warnings = append(st.Warnings, damageWarnings("the store", remedy, stats.Damaged, stats.Repairs)...)
-	}
+	st.Warnings = warningsOf(slices.Concat(d.ownFindings(st.NativeHA), d.pubsubFindings()))
+	st.Warnings = append(st.Warnings, d.portWarnings()...)
 	return st
 }
 
-// pubsubWarnings reports PSMODE, unusable system queues, and a parent or child that cannot be reached.
-func (d *daemon) pubsubWarnings() (warnings []string) {
-	for _, f := range diagnosis.OfMode(d.qm) {
-		warnings = append(warnings, f.Problem+": "+f.Cause)
-	}
+// pubsubFindings gives the status PSMODE, unusable system queues, and a parent or child that cannot be reached.
+func (d *daemon) pubsubFindings() []diagnosis.Finding {
+	list := diagnosis.OfMode(d.qm)
 	for _, f := range append(diagnosis.OfSystemQueues(d.qm), d.pubsub.Findings(false)...) {
 		if f.Severe {
-			warnings = append(warnings, f.Problem+": "+f.Kind+" "+f.Name+": "+f.Cause)
+			list = append(list, f.WithWarning(f.Problem+": "+f.Kind+" "+f.Name+": "+f.Cause))
 		}
 	}
-	return warnings
+	return list
 }

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
@@ -35,15 +34,4 @@ func (d *daemon) scrubStore(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// damageWarnings are for qmgrd status and the console.
-func damageWarnings(subject, remedy string, damaged, repairs uint64) (warnings []string) {
-	if damaged > 0 {
-		warnings = append(warnings, fmt.Sprintf("the data is damaged in %s (records: %d); see AMQ7048W in its error log; %s", subject, damaged, remedy))
-	}
-	if repairs > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s has repaired its data since it started (repairs: %d); check its disk", subject, repairs))
-	}
-	return warnings
 }

@@ -21,7 +21,7 @@ func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagn
 	fanIns := map[string]*aggr.Store{}
 	for _, f := range e.activeFlows() {
 		if blockage := f.blockage(); blockage != "" {
-			list = append(list, diagnosis.Finding{Severe: true, Kind: "flow", Name: f.graph.Name, Problem: "Output blocked",
+			list = append(list, diagnosis.Finding{Severe: true, Kind: "flow", Name: f.graph.Name, Problem: diagnosis.OutputBlocked,
 				Cause: "all results and timeouts wait: " + blockage + "; wire FAILURE of its output node to let the others pass"})
 			continue // the replies that it lacks may be on its input queue
 		}
@@ -31,7 +31,7 @@ func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagn
 	}
 	stoppedFanIns := sync.OnceValue(e.stoppedFanIns)
 	for _, s := range e.stalled() {
-		f := diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: "No fan-in", Cause: s.advice()}
+		f := diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: diagnosis.NoFanIn, Cause: s.advice()}
 		if flow := stoppedFanIns()[s.name]; flow != "" {
 			f.CausedBy = diagnosis.StoppedFlow(flow)
 		}
@@ -64,19 +64,19 @@ func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func
 		stoppedFor := map[string]string{}
 		for _, folder := range slices.Compact(folders) {
 			if flow, queue := routes().stoppedFlowOf(leg{name, folder}); flow != "" {
-				effects = append(effects, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: name, Problem: "Missing replies",
+				effects = append(effects, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: name, Problem: diagnosis.MissingReplies,
 					Cause:    fmt.Sprintf("it lacks folder %s from queue %s (%d timed out, %d late)", folder, queue, counters.Missing[folder], late[folder]),
 					CausedBy: diagnosis.StoppedFlow(flow)})
 				stoppedFor[folder] = flow
 			}
 		}
 		if len(late) > 0 {
-			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: "Awaiting replies",
+			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.AwaitingReplies,
 				CausedBy: soleCause(late, stoppedFor),
 				Cause:    fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))})
 		}
 		if timedOut {
-			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: "Timed out",
+			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.TimedOut,
 				CausedBy: soleCause(counters.Missing, stoppedFor),
 				Cause: fmt.Sprintf("count %d, last %v ago; missing replies by folder: %s", counters.Ended[aggr.TimedOut],
 					now.Sub(counters.LastTimeout).Truncate(time.Second), folderCounts(counters.Missing))})

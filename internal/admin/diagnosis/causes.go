@@ -135,7 +135,7 @@ func (c *causes) likelyCause(f Finding, known map[Ref]bool, ofQueue map[string]R
 		}
 	case f.Kind == "queue" && (f.Problem == getDisabled || f.Problem == putDisabled):
 		return Ref{"queue", f.Name, unavailable}
-	case f.Problem == "Hierarchy STARTING", f.Problem == "Subscriptions not confirmed":
+	case f.Problem == Hierarchy+"STARTING", f.Problem == Unconfirmed:
 		return c.byQueue[f.Name].Ref // the transmission queue has the neighbor's name
 	}
 	return Ref{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -53,19 +54,21 @@ func examineProblems(t *testing.T) {
 		"UNREAD No consumer .*no application", `Old unit of work leaky \(user ann\).* on WORK`, "leaky Many connections 100 as user ann from 192.0.2.1")
 }
 
-func TestProblemsOfTheStore(t *testing.T) {
+func TestProblemsOfTheDisk(t *testing.T) {
 	for _, c := range []struct {
 		stats      store.Stats
 		putRefused bool
+		disk       vfs.Space
 		want       string
 	}{
-		{store.Stats{}, false, `^\[\]$`},
-		{store.Stats{SpaceForPuts: 9e7, SpaceWarning: 8e7, Repairs: 1}, false, `^\[\]$`},
-		{store.Stats{SpaceForPuts: 7e7, SpaceWarning: 8e7}, false, "false .* Disk nearly full about 70 MB"},
-		{store.Stats{SpaceForPuts: 7e7, SpaceWarning: 8e7}, true, "true .* Disk full"},
-		{store.Stats{SpaceWarning: 8e7, Damaged: 2}, false, "true .* Disk full .* Damaged data 2 "},
+		{store.Stats{}, false, vfs.Space{}, `^\[\]$`},
+		{store.Stats{SpaceForPuts: 9e7, SpaceWarning: 8e7}, false, vfs.Space{Total: 1e9, Free: 1e8}, `^\[\]$`},
+		{store.Stats{SpaceForPuts: 9e7, SpaceWarning: 8e7}, false, vfs.Space{Total: 1e9, Free: 99e6}, "nearly full less than 10% .*99 MB"},
+		{store.Stats{SpaceForPuts: 7e7, SpaceWarning: 8e7}, false, vfs.Space{}, "false .* Disk nearly full about 70 MB"},
+		{store.Stats{SpaceForPuts: 7e7, SpaceWarning: 8e7}, true, vfs.Space{}, "true .* Disk full"},
+		{store.Stats{SpaceWarning: 8e7}, false, vfs.Space{}, "true .* Disk full .* the disk is full"},
 	} {
-		if got := fmt.Sprint(ofStore("QM1", c.stats, c.putRefused)); !regexp.MustCompile(c.want).MatchString(got) {
+		if got := fmt.Sprint(OfDisk("QM1", c.stats, c.putRefused, c.disk)); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}

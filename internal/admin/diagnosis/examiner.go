@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -16,7 +15,7 @@ type Examiner struct {
 	PubSub   PubSub
 	Flows    Flows
 	Ports    []Source // the AMQP channels and the MQTT channels
-	Process  []Source // security, listeners and other instances
+	Process  Source   // the disk, memory, security, listeners and other instances
 }
 
 // Source is a feature that has findings of its own.
@@ -32,6 +31,8 @@ type Channels interface {
 	MaxLength(name string) (limit int, agreed bool)
 	Disposal(name string) (useDLQ, fast bool)
 	StalledSenders(queue string) []string
+	// InDoubtWith returns the partner that has not confirmed a batch of the channel.
+	InDoubtWith(name string) (partner string, found bool)
 	LastUndelivered() map[string]time.Time
 }
 
@@ -65,8 +66,15 @@ func (e *Examiner) stoppedReaders() map[string]string {
 	return e.Flows.StoppedReaders()
 }
 
+func (e *Examiner) ofProcess(admin bool) []Finding {
+	if e.Process == nil {
+		return nil
+	}
+	return e.Process.Findings(admin)
+}
+
 func (e *Examiner) ofFeatures(admin bool, stoppedReaders func() map[string]string) (list []Finding) {
-	for _, source := range slices.Concat(e.Process, []Source{e.Clusters, e.PubSub}, e.Ports) {
+	for _, source := range append([]Source{e.Clusters, e.PubSub}, e.Ports...) {
 		if source != nil {
 			list = append(list, source.Findings(admin)...)
 		}

@@ -15,20 +15,6 @@ import (
 
 // What has happened lately: refusals and discards.
 
-// The problems that are about the past.
-const (
-	refusedWith  = "Refused with "
-	discarded    = "Discarded"
-	expired      = "Expired"
-	growing      = "Growing"
-	removedEarly = "Removed early"
-	undelivered  = "Not delivered"
-	// ClusterWarning repeats an entry of the error log.
-	ClusterWarning = "Cluster warning"
-	// MissedPublications is the problem of a neighbor whose subscribers may have missed publications.
-	MissedPublications = "Publications missed"
-)
-
 // IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
 func (f Finding) IsPast() bool {
 	return strings.HasPrefix(f.Problem, refusedWith) ||

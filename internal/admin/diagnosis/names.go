@@ -125,6 +125,6 @@ func WithoutListener(m *qmgr.Manager) []Finding {
 	if !hasChannel(m, "SVRCONN", "RCVR", "CLUSRCVR") {
 		return nil
 	}
-	return []Finding{newFinding(false, "queue manager", m.Name(), "No listener",
+	return []Finding{newFinding(false, "queue manager", m.Name(), noListener,
 		"no client or sender can reach its channels; run START LISTENER, and see qmgrd status")}
 }

@@ -12,25 +12,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// The problems of a queue. The console's diagnosis.js has the remedy for each.
-const (
-	full        = "Full"
-	sizeLimit   = "Size limit"
-	deadLetters = "Dead letters"
-	nearlyFull  = "Nearly full"
-	getDisabled = "Get disabled"
-	noConsumer  = "No consumer"
-	oldMessages = "Old messages"
-	putDisabled = "Put disabled"
-	heldUp      = "Held up"
-	uncommitted = "Uncommitted"
-
-	poisonMessage = "Poison message"
-	notStarted    = "Not started"
-	notSelected   = "Not selected"
-	shortBuffer   = "Buffer too short"
-)
-
 // problem is a finding whose cause is worded on demand, because most of those of 10,000 queues are only counted.
 type problem struct {
 	severe bool
@@ -48,7 +29,7 @@ func (e *Examiner) OfQueue(q *qmgr.QueueMetrics, admin bool) []Finding {
 		list = append(list, lossFinding(e.Manager, expired))
 	}
 	for i := range list {
-		list[i].Manual = list[i].section()
+		list[i].Manual = Section(list[i].Problem)
 	}
 	return list
 }

@@ -128,9 +128,17 @@ func whyNotDeadLettered(m *qmgr.Manager, leader string) string {
 	return cmp.Or(DeadLetterObstacle(m), "the dead-letter queue has not accepted them; check its MAXDEPTH and MAXMSGL")
 }
 
-func ofGroup(m *qmgr.Manager) []Finding {
-	if err := m.GroupProblem(); err != nil {
-		return []Finding{newFinding(true, "queue manager", m.Name(), "Group unavailable", err.Error())}
+// GroupUnavailable returns the findings of a member that cannot use its group. warnings are those of the group, if it has started.
+func GroupUnavailable(manager string, cause error, warnings []string) (list []Finding) {
+	main := newFinding(true, "queue manager", manager, groupUnavailable, cause.Error()).WithWarning(cause.Error())
+	if len(warnings) == 0 {
+		return []Finding{main}
 	}
-	return nil
+	last := len(warnings) - 1 // it repeats the cause
+	for _, text := range warnings[:last] {
+		f := newFinding(false, "queue manager", manager, GroupWarning, text).WithWarning(text)
+		f.CausedBy = main.ref()
+		list = append(list, f)
+	}
+	return append(list, main.WithWarning(warnings[last]))
 }

@@ -54,6 +54,22 @@ func (e *Examiner) withNextRetry(list []Finding) []Finding {
 	return list
 }
 
+// ofBatchesInDoubt reports the channels that are down with an unconfirmed batch. A running channel resolves its own.
+func (e *Examiner) ofBatchesInDoubt(channels []Channel, causes *causes) (list []Finding) {
+	for _, c := range channels {
+		down, isDown := causes.byName[c.Name]
+		if e.Channels == nil || !isDown && c.Status != "INACTIVE" {
+			continue
+		}
+		if partner, found := e.Channels.InDoubtWith(c.Name); found {
+			f := newFinding(true, "channel", c.Name, batchInDoubt, partner+" has not confirmed it; the channel resolves it when it reconnects")
+			f.CausedBy = down.Ref
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
 // ChannelError words the error of a message channel, with its remedy.
 func ChannelError(err error) string {
 	if known, ok := err.(interface{ Remedy() string }); ok && known.Remedy() != "" {

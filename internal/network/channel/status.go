@@ -115,6 +115,16 @@ func (e *Engine) Metrics() (list []Metrics) {
 	return list
 }
 
+// InDoubtWith implements diagnosis.Channels.
+func (e *Engine) InDoubtWith(name string) (partner string, found bool) {
+	ch := e.known(name)
+	if ch == nil {
+		return "", false
+	}
+	record, found := e.inDoubt(ch)
+	return record.Partner, found
+}
+
 // worstState returns the state and last error of an instance that is not running, if there is one.
 func (e *Engine) worstState(ch *channel) (state State, lastErr error) {
 	state = Inactive

@@ -57,7 +57,7 @@ func (s *Service) Findings(admin bool) (list []diagnosis.Finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, text := range w.mistakes {
-		add("Not in the cluster", text)
+		add(diagnosis.NotInCluster, text)
 	}
 	for _, recent := range slices.Backward(w.recent) {
 		if age := now.Sub(recent.at); age < warningWindow {

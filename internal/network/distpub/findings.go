@@ -51,7 +51,7 @@ func (e *Engine) switchFindings() []diagnosis.Finding {
 		return nil
 	}
 	parent := state.Serving().Name
-	return []diagnosis.Finding{{Kind: "parent", Name: parent, Problem: "Unconfirmed switch",
+	return []diagnosis.Finding{{Kind: "parent", Name: parent, Problem: diagnosis.UnconfirmedSwitch,
 		Cause: fmt.Sprintf("%[1]s was left for it at %[3]s before the new route was confirmed, so subscribers may have missed publications "+
 			"(AMQ5835W). To replace a hub without loss, first make %[2]s a child of %[1]s, then move the children, and let %[2]s leave last",
 			left.Name, parent, at.UTC().Format(time.RFC3339))}}
@@ -65,7 +65,7 @@ func (e *Engine) silenceFindings() (list []diagnosis.Finding) {
 	now := e.m.Clock().Now()
 	for peer, status := range e.statuses.all() {
 		if age := now.Sub(status.silentSince); !status.silentSince.IsZero() && age >= longSilence {
-			list = append(list, diagnosis.Finding{Kind: "queue manager", Name: peer.QMgr, Problem: "Subscriptions not confirmed",
+			list = append(list, diagnosis.Finding{Kind: "queue manager", Name: peer.QMgr, Problem: diagnosis.Unconfirmed,
 				Cause: fmt.Sprintf("it has not confirmed the latest proxy subscriptions for %v, and forwards no publications for those that it lacks; "+
 					"%s", age.Truncate(time.Second), e.silenceRemedy(peer))})
 		}
@@ -86,7 +86,7 @@ func (e *Engine) silenceRemedy(peer pubsub.Peer) string {
 func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 	state := e.view.Load().State
 	for _, r := range e.status() {
-		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: "Hierarchy " + r.Status}
+		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: diagnosis.Hierarchy + r.Status}
 		rc := e.statuses.of(pubsub.Peer{QMgr: r.Name}).unreachable
 		switch {
 		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.Awaits(r.Name):
@@ -96,7 +96,7 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 		case rc != 0:
 			f.Cause = "no message can be put for it: " + describe(rc) + "; it needs a transmission queue or alias with its name"
 		case r.Status == "STOPPING" && r.Name == state.Old.Name:
-			f.Severe, f.Problem = false, "Move waits"
+			f.Severe, f.Problem = false, diagnosis.MoveWaits
 			f.Cause = "it carries the publications until the route through " + state.Parent.Name + " works; naming it in PARENT cancels the move"
 		case r.Status == "STARTING" && r.Name == state.Candidate():
 			f.Severe = false

@@ -47,7 +47,7 @@ func (e *Engine) incidentFindings() (list []diagnosis.Finding) {
 		case incident.LateTopic:
 			f.Kind, f.Name = "cluster", i.Peer.Cluster
 		case incident.TwoRoutes:
-			f.Problem = "Publications doubled"
+			f.Problem = diagnosis.Doubled
 		}
 		list = append(list, f)
 	}

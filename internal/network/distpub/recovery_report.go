@@ -49,7 +49,7 @@ func (e *Engine) recoveryFindings() []diagnosis.Finding {
 		return nil
 	}
 	f := diagnosis.Finding{Severe: !r.Resumable && !r.deadline().IsZero(), Kind: "queue manager", Name: e.m.Name(),
-		Problem: "Recovering subscriptions", Cause: "it " + e.describeRecovery(r.Awaited, r.Holders)}
+		Problem: diagnosis.Recovering, Cause: "it " + e.describeRecovery(r.Awaited, r.Holders)}
 	if blocked := e.blocked.Load(); blocked != nil {
 		f.Severe, f.Cause = true, "it "+blocked.describe()
 	}

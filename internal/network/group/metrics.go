@@ -53,18 +53,23 @@ func (s *Service) sentSamples(emit func(obs.Sample)) {
 
 func (s *Service) nodeGauges(gauge func(name, help string, value int64)) {
 	roles := s.store.Roles()
-	var voters, active int64
+	voters, active := s.countVoters()
+	gauge("qsg_node_healthy", "Whether this member's etcd node runs, on a sound copy and with free disk space.", oneIf(s.store.Problem() == nil))
+	gauge("qsg_voter", "Whether this member votes.", oneIf(roles[s.config.Instance].Votes))
+	gauge("qsg_leader", "Whether this member leads.", oneIf(roles[s.config.Instance].Leads))
+	gauge("qsg_voters", "Members that vote.", voters)
+	gauge("qsg_voters_active", "Members that vote and hold a lease.", active)
+}
+
+func (s *Service) countVoters() (voters, active int64) {
+	roles := s.store.Roles()
 	for _, role := range roles {
 		voters += oneIf(role.Votes)
 	}
 	for name := range s.Entries(sharing.Active) {
 		active += oneIf(roles[s.Entry(sharing.Roster, name).Value].Votes)
 	}
-	gauge("qsg_node_healthy", "Whether this member's etcd node runs, on a sound copy and with free disk space.", oneIf(s.store.Problem() == nil))
-	gauge("qsg_voter", "Whether this member votes.", oneIf(roles[s.config.Instance].Votes))
-	gauge("qsg_leader", "Whether this member leads.", oneIf(roles[s.config.Instance].Leads))
-	gauge("qsg_voters", "Members that vote.", voters)
-	gauge("qsg_voters_active", "Members that vote and hold a lease.", active)
+	return voters, active
 }
 
 func oneIf(condition bool) int64 {

@@ -66,8 +66,8 @@ func (s *Service) execute(ctx context.Context, id auth.Identity, text string) *a
 func (r *reporter) display(what string) (rows []row) {
 	reply := r.s.execute(r.ctx, r.id, "DISPLAY "+what)
 	if rc := mqi.RC(reply.RC); reply.Failed() && !slices.Contains(nothingToShow, rc) {
-		r.Findings = append(r.Findings, netview.Finding{Kind: "queue manager", Name: r.Name, Problem: "Incomplete report",
-			Cause: "DISPLAY " + what + " failed with reason " + trace.ReasonText(rc)})
+		r.Findings = append(r.Findings, netview.Finding{Kind: "queue manager", Name: r.Name, Problem: diagnosis.PartialReport,
+			Cause: "DISPLAY " + what + " failed with reason " + trace.ReasonText(rc), Manual: diagnosis.Section(diagnosis.PartialReport)})
 	}
 	if reply.Rows == nil {
 		return nil

@@ -217,6 +217,22 @@ func TestLoginEnds(t *testing.T) {
 	h.want(200, "", "GET", "/qmgrd/export", "", "Cookie", kept)
 }
 
+func TestFailedLoginsAreFindingsForEachUser(t *testing.T) {
+	h := newHTTPS(t)
+	for _, user := range []string{"app:wrong", "app:wrong", "nobody:wrong"} {
+		h.want(401, user, "GET", loginPath, "")
+	}
+	_, body := h.want(200, "admin", "GET", "/qmgrd/top", "")
+	for _, want := range []string{`count 2, [^"]*user app:`, `count 1, [^"]*user nobody:`, `problems#a-user-is-refused`} {
+		if !regexp.MustCompile(want).MatchString(body) {
+			t.Errorf("no %s in %s", want, body)
+		}
+	}
+	if _, body := h.want(200, "monitor", "GET", "/qmgrd/top", ""); strings.Contains(body, "nobody") {
+		t.Errorf("a user who is no administrator sees the name: %s", body)
+	}
+}
+
 func TestWrongPasswordsAreRefusedThenLimited(t *testing.T) {
 	now := clock.NewFake(time.Now())
 	h := newHTTPSAt(t, now)

@@ -27,7 +27,7 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
 		Version  string              `json:"version"`
 		Findings []diagnosis.Finding `json:"findings,omitempty"`
 	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version,
-		s.diagnose(r, s.opt.Status(), s.channelStatuses(), nil)})
+		s.diagnose(r, s.opt.Status(), s.channelStatuses())})
 	return nil
 }
 

@@ -1,13 +1,11 @@
 package web
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -47,7 +45,7 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	if group := s.opt.Manager.Group(); group != nil {
 		t.Members = group.Sent()
 	}
-	t.Findings = s.diagnose(r, status, t.Channels, status.NativeHA)
+	t.Findings = s.diagnose(r, status, t.Channels)
 	if s.opt.Network != nil { // these have findings of their own
 		t.Channels = append(t.Channels, s.opt.Network.PortChannels()...)
 	}
@@ -65,19 +63,14 @@ func (s *Server) channelStatuses() []api.TopChannel {
 	return s.opt.Network.Channels()
 }
 
-// diagnose returns the abridged findings. ha may be nil.
-func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel, ha *api.NativeHA) []diagnosis.Finding {
+// diagnose returns the abridged findings.
+func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
 	listens := s.opt.Network == nil || len(status.Listeners) > 0
-	return diagnosis.Abridge(Findings(s.opt.Examiner, statuses, ha, listens, exchange.IdentityOf(r).Admin))
+	return diagnosis.Abridge(Findings(s.opt.Examiner, statuses, listens, exchange.IdentityOf(r).Admin))
 }
 
-// Findings returns what qmgrd top reports, unabridged. ha may be nil.
-func Findings(e *diagnosis.Examiner, statuses []api.TopChannel, ha *api.NativeHA, listens, admin bool) []diagnosis.Finding {
-	return append(examine(e, statuses, listens, admin), replicationFindings(ha)...)
-}
-
-// examine shows a channel's error only to administrators, like the error log that also has it.
-func examine(e *diagnosis.Examiner, statuses []api.TopChannel, listens, admin bool) []diagnosis.Finding {
+// Findings returns what qmgrd top reports, unabridged. It shows a channel's error only to administrators, like the error log.
+func Findings(e *diagnosis.Examiner, statuses []api.TopChannel, listens, admin bool) []diagnosis.Finding {
 	var channels []diagnosis.Channel
 	for _, c := range statuses {
 		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}
@@ -89,26 +82,6 @@ func examine(e *diagnosis.Examiner, statuses []api.TopChannel, listens, admin bo
 	findings := e.Examine(channels, admin)
 	if !listens {
 		findings = append(findings, diagnosis.WithoutListener(e.Manager)...)
-	}
-	return findings
-}
-
-// replicationFindings names the copies that could not take over. The console shows the same among the warnings of the status.
-func replicationFindings(ha *api.NativeHA) (findings []diagnosis.Finding) {
-	if ha == nil {
-		return nil
-	}
-	if groups := ha.Groups; groups != nil && groups.Status != recovery.Normal {
-		findings = append(findings, diagnosis.Finding{Kind: "recovery group", Name: groups.Remote.Name, Problem: groups.Status,
-			Cause: cmp.Or(groups.Problem, "the copy is not in sync")})
-	}
-	for _, instance := range ha.Instances {
-		if instance.NotReady != "" && len(ha.Instances) > 1 {
-			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: recovery.NotReady, Cause: instance.NotReady})
-		} else if !instance.InSync && len(ha.Instances) > 1 {
-			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: "Not in sync",
-				Cause: "the queue manager would stop if it lost another instance; dspmq -o nativeha -x shows its state"})
-		}
 	}
 	return findings
 }

@@ -38,12 +38,25 @@ type Tally struct {
 	Detail string // of the latest
 }
 
+type tallyKey struct {
+	Decision
+	detail string
+}
+
+// keyOf tells refusals for lack of authority apart by their detail, which names the user and the rule or the missing authority.
+func keyOf(d Decision, detail string) tallyKey {
+	if d.Reason != NotAuthorized {
+		detail = ""
+	}
+	return tallyKey{d, detail}
+}
+
 // tallies keeps the most recent tallies.
 type tallies struct {
 	window time.Duration
 
 	mu     sync.Mutex // a leaf, which may be taken under any lock
-	byKey  map[Decision]*list.Element
+	byKey  map[tallyKey]*list.Element
 	recent list.List // of *Tally, the latest first
 }
 
@@ -56,17 +69,19 @@ func (t *tallies) add(d Decision, n int, detail string, now time.Time) (first bo
 	d.Object, d.Application = clip(d.Object), clip(d.Application)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.byKey[d]
+	detail = clipDetail(detail)
+	e := t.byKey[keyOf(d, detail)]
 	if e == nil {
 		if t.recent.Len() == MaxTallies {
-			delete(t.byKey, t.recent.Remove(t.recent.Back()).(*Tally).Decision)
+			oldest := t.recent.Remove(t.recent.Back()).(*Tally)
+			delete(t.byKey, keyOf(oldest.Decision, oldest.Detail))
 		}
 		if t.byKey == nil {
-			t.byKey = map[Decision]*list.Element{}
+			t.byKey = map[tallyKey]*list.Element{}
 		}
 		d.Object, d.Application = strings.Clone(d.Object), strings.Clone(d.Application)
 		e = t.recent.PushFront(&Tally{Decision: d})
-		t.byKey[d] = e
+		t.byKey[keyOf(d, strings.Clone(detail))] = e
 	}
 	t.recent.MoveToFront(e)
 	tally := e.Value.(*Tally)
@@ -75,7 +90,7 @@ func (t *tallies) add(d Decision, n int, detail string, now time.Time) (first bo
 		tally.Count = 0
 	}
 	tally.Count += int64(n)
-	tally.Last, tally.Detail = now, strings.Clone(clipDetail(detail))
+	tally.Last, tally.Detail = now, strings.Clone(detail)
 	return first
 }
 
@@ -120,7 +135,7 @@ func (l *Ledger) Losses() []Tally { return l.losses.list(l.now()) }
 func (l *Ledger) Lost(r Reason, object string) (tally Tally, found bool) {
 	l.losses.mu.Lock()
 	defer l.losses.mu.Unlock()
-	if e := l.losses.byKey[Decision{Reason: r, Object: object}]; e != nil {
+	if e := l.losses.byKey[keyOf(Decision{Reason: r, Object: object}, "")]; e != nil {
 		tally = *e.Value.(*Tally)
 	}
 	return tally, l.now().Sub(tally.Last) <= l.losses.window

@@ -20,7 +20,7 @@ var (
 		"start it, or raise MAXINST, MAXINSTC or MaxChannels", 2537)
 	WrongQMgr = refusal("wrong_qmgr", "the client asks for another queue manager", "correct its name, including case, or the client's address", 2058)
 	TLSFailed = refusal("tls_failed", "TLS could not start, or does not match the channel",
-		"check the certificates and trust stores of both ends, and SSLCIPH, SSLCAUTH and SSLPEER", 2393)
+		"use TLS exactly if the channel has SSLCIPH, trust the peer's issuer at each end, and renew an expired certificate", 2393)
 	PartnerRefused    = refusal("partner_refused", "the caller of a message channel was refused", "the error log has the details")
 	NotAuthorized     = refusal("not_authorized", "the user is not authorized", "grant the missing authority, or correct the CHLAUTH rule or the credentials", 2035)
 	HandleLimit       = refusal("handle_limit", "the connection has MAXHANDS handles open", "close handles in the application, or raise MAXHANDS", 2017)

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -100,6 +101,9 @@ func (s *Service) loginFailed(r *http.Request, name string, cause error) {
 	name = exchange.Clip(name)
 	s.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ5540E").Str("address", r.RemoteAddr).
 		Msgf("HTTP login of user %q from %s failed: %v", name, r.RemoteAddr, cause)
+	code := passwordProblem(cause).RC
+	s.opt.Manager.Discards().Refused(discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: "HTTPS",
+		Application: exchange.ApplREST}, fmt.Sprintf("user %s: %v", name, cause))
 	s.opt.Manager.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED,
 		User: name, ClientUser: name, ApplName: exchange.ApplREST, ConnName: r.RemoteAddr})
 }

@@ -52,7 +52,7 @@ func TestAChannelIsOneFindingWithItsEffects(t *testing.T) {
 			t.Fatal("the transmission queue is not full")
 		}
 		reply := string(waitCauses(t, a, "Retrying A.B > Full B > Refused with 2053 Q; No consumer UNREAD"))
-		if strings.Count(reply, "no channel of that name") != 1 || !strings.Contains(reply, `"manual":"channels#troubleshooting"`) {
+		if strings.Count(reply, "no channel of that name") != 1 || !strings.Contains(reply, `"manual":"reference/problems#a-channel-does-not-run"`) {
 			t.Errorf("the error must appear once, with its section: %s", reply)
 		}
 		for _, effect := range []string{`"problem":"Full"`, `"problem":"Refused with 2053"`} {
