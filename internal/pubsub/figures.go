@@ -82,6 +82,40 @@ type Share struct {
 	second uint32
 }
 
+// Crowd sums the applications that have each added less than a tenth of a branch's new topics, as MQTT clients with one topic each do.
+type Crowd struct {
+	Share             // Application is an example
+	Applications int  // 0 unless there are more than a row names
+	More         bool // some applications were not told apart
+}
+
+// inCrowd takes the new topics of the whole branch.
+func (s *Share) inCrowd(lastDay int64) bool {
+	return s.LastDay > 0 && (maxShares*s.LastDay < lastDay || s.Application == otherAdders)
+}
+
+// InCrowd reports whether Crowd includes a share.
+func (r *BranchRow) InCrowd(s Share) bool { return r.Crowd.Applications > 0 && s.inCrowd(r.LastDay) }
+
+func (t *tally) crowd() (c Crowd) {
+	for i := range t.shares {
+		s := &t.shares[i]
+		if !s.inCrowd(t.LastDay) {
+			continue
+		}
+		c.LastDay, c.second = c.LastDay+s.LastDay, max(c.second, s.second)
+		if s.Application == otherAdders {
+			c.More = true
+		} else {
+			c.Applications, c.Application = c.Applications+1, cmp.Or(c.Application, s.Application)
+		}
+	}
+	if c.Applications <= maxShares {
+		return Crowd{}
+	}
+	return c
+}
+
 const (
 	// patternLevels is how many levels a pattern spells out.
 	patternLevels = 8
@@ -106,6 +140,7 @@ type tally struct {
 	depth    int    // of the names that are set
 	focus    string // see BranchRow.MostlyIn
 	rank     int64
+	usual    *vote // of a folded row, if most of its branches have one shape
 }
 
 // reset keeps the memory.
@@ -174,16 +209,26 @@ func largerShare(a, b Share) int {
 
 // pattern has + for each level whose names differ.
 func (t *tally) pattern() string {
-	levels := make([]string, t.depth)
-	for i := range levels {
-		switch {
-		case i == patternLevels:
-			levels[i] = "#"
-		case t.names[i].differ:
-			levels[i] = "+"
-		default:
-			levels[i] = string(t.names[i].name)
-		}
+	if t.depth == 0 {
+		return ""
 	}
-	return strings.Join(levels, "/")
+	return string(t.appendShape(t.appendLevel(nil, 0)))
+}
+
+// appendShape appends the pattern without its first level, such as /+/state.
+func (t *tally) appendShape(b []byte) []byte {
+	for i := 1; i < t.depth; i++ {
+		b = t.appendLevel(append(b, '/'), i)
+	}
+	return b
+}
+
+func (t *tally) appendLevel(b []byte, i int) []byte {
+	switch {
+	case i == patternLevels:
+		return append(b, '#')
+	case t.names[i].differ:
+		return append(b, '+')
+	}
+	return append(b, t.names[i].name...)
 }

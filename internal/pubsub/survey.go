@@ -31,8 +31,9 @@ type SurveyQuery struct {
 	BranchID
 	Measure  Measure
 	Limit    int    // of the rows, at least 1; one more sums the others
-	Match    string // lists only the children whose names contain this, in any case
+	Match    string // lists only the children whose names contain this, in any case. With a /, it is sought in their patterns
 	Unfolded bool
+	Names    bool // set Survey.Matches
 }
 
 // BranchRow describes one branch, or several siblings together.
@@ -46,6 +47,15 @@ type BranchRow struct {
 	AddedBy      []Share `json:"addedBy"` // the largest first
 	Applications int     `json:"applications"`
 	MostlyIn     string  `json:"mostlyIn,omitempty"` // a topic further down that has two thirds of Size
+	Example      string  `json:"example,omitempty"`  // the topic of one of several branches that has Pattern
+	Crowd        Crowd   `json:"-"`
+}
+
+// MatchedBranch is a child that SurveyQuery.Match has selected.
+type MatchedBranch struct {
+	Topic           string
+	KeptBy          Keeper
+	Retained, Bytes int64
 }
 
 // Survey is a branch and its children.
@@ -55,6 +65,9 @@ type Survey struct {
 	Total BranchRow   `json:"total"` // Match does not affect it
 	Rows  []BranchRow `json:"rows"`
 	Form  string      `json:"-"` // of the longest topic strings in the whole branch
+
+	Matches []MatchedBranch `json:"-"` // all of them, whatever the Limit
+	Matched BranchRow       `json:"-"` // their sum
 }
 
 type surveyor struct {
@@ -90,6 +103,7 @@ func (t *Tree) survey(ctx context.Context, q SurveyQuery, keep int) *Survey {
 	total, now := new(tally), t.clk.Now()
 	s := surveyor{descent{t: t, ctx: ctx, from: q.BranchID}, q.Measure, now, t.origins.secondOf(now), total}
 	children, match := folder{keep: keep, unfolded: q.Unfolded}, bytes.ToLower([]byte(q.Match))
+	var matches []MatchedBranch
 	found := s.run(func(n *Node) {
 		s.count(n, 1)
 		s.current = new(tally)
@@ -98,25 +112,38 @@ func (t *Tree) survey(ctx context.Context, q SurveyQuery, keep int) *Survey {
 			c.reset()
 			c.focus = s.visit(child, 0, 1).topic
 			c.rank = q.Measure(&c.Counts)
-			if len(match) == 0 || bytes.Contains(bytes.ToLower(c.names[0].name), match) {
-				s.current = children.add(c)
-			} else {
+			if !c.matches(match) {
 				total.merge(c)
+				return
 			}
+			if q.Names {
+				matches = append(matches, MatchedBranch{q.Prefix() + string(c.names[0].name), c.keeper(), c.Retained, c.Bytes})
+			}
+			s.current = children.add(c)
 		})
 	})
 	if !found || ctx.Err() != nil {
 		return nil
 	}
-	result := &Survey{Time: now, Exact: s.resumed == 0, Rows: []BranchRow{}}
+	result := &Survey{Time: now, Exact: s.resumed == 0, Rows: []BranchRow{}, Matches: matches}
+	matched := new(tally)
 	for _, c := range children.rows(q.Limit) {
-		total.merge(c)
+		matched.merge(c)
 		result.Rows = append(result.Rows, s.row(c))
 	}
-	result.Total = s.row(total)
+	total.merge(matched)
+	result.Total, result.Matched = s.row(total), s.row(matched)
 	result.Form = result.Total.Pattern
 	result.Total.Topic, result.Total.Branches, result.Total.Pattern = q.Topic, 1, q.Prefix()+"#"
 	return result
+}
+
+// matches takes a text in lower case.
+func (t *tally) matches(text []byte) bool {
+	if bytes.IndexByte(text, '/') >= 0 {
+		return bytes.Contains(bytes.ToLower([]byte(t.pattern())), text)
+	}
+	return len(text) == 0 || bytes.Contains(bytes.ToLower(t.names[0].name), text)
 }
 
 // focus is the lowest topic that has most of a subtree, and its measure.
@@ -212,17 +239,25 @@ func (e *ext) count(c *Counts) {
 func (s *surveyor) row(t *tally) BranchRow {
 	slices.SortFunc(t.shares, largerShare)
 	r := BranchRow{Topic: s.from.Topic, Branches: t.branches, Pattern: s.from.Prefix() + t.pattern(), Size: s.measure(&t.Counts),
-		Counts: t.Counts, KeptBy: t.keeper(), Applications: len(t.shares), MostlyIn: t.focus,
+		Counts: t.Counts, KeptBy: t.keeper(), Applications: len(t.shares), MostlyIn: t.focus, Crowd: t.crowd(),
 		AddedBy: append([]Share{}, t.shares[:min(len(t.shares), maxShares)]...)}
 	if t.branches == 1 {
 		r.Topic = s.from.Prefix() + string(t.names[0].name)
 	}
-	for i, share := range r.AddedBy {
-		if share.second != 0 {
-			r.AddedBy[i].Last = clock.FromTicks(s.t.origins.epoch+int64(share.second-1)*int64(time.Second), s.now)
-		}
+	if t.usual != nil && t.branches > 1 {
+		r.Pattern, r.Example = s.from.Prefix()+"+"+string(t.usual.shape), s.from.Prefix()+string(t.usual.example)
 	}
+	for i := range r.AddedBy {
+		s.setLast(&r.AddedBy[i])
+	}
+	s.setLast(&r.Crowd.Share)
 	return r
+}
+
+func (s *surveyor) setLast(share *Share) {
+	if share.second != 0 {
+		share.Last = clock.FromTicks(s.t.origins.epoch+int64(share.second-1)*int64(time.Second), s.now)
+	}
 }
 
 // RetainedShares counts the retained publications that a clear with a filter would remove, by the application that added their topic.

@@ -21,12 +21,10 @@ func TopicsCommand(e *cli.Env) *cobra.Command {
 		Example: cli.Examples("qmgrd topics QM1", "qmgrd topics QM1 orders --sort growth", "qmgrd topics QM1 orders --remedy | runmqsc QM1"),
 		Long: "List the branches one level below the topic string BRANCH, or below the root, largest first. A row counts all levels of its\n" +
 			"branch, and has + where their names differ. Like branches share a row, with their number in brackets.\n" +
-			"+/MIN counts the topics that are less than a minute old. The command changes nothing.",
+			"+/MIN counts the topics that are less than a minute old. The command changes nothing.\n" +
+			"With --match, --remedy covers only the matching branches. A text with a / is also sought in the levels below their names.",
 		Args: cli.ArgsOf(use),
 		RunE: func(c *cobra.Command, args []string) error {
-			if request.Commands && request.Match != "" {
-				return errors.New("--remedy applies to the whole branch, so it cannot be combined with --match")
-			}
 			request.Root = len(args) == 1 || args[1] == "#"
 			if !request.Root {
 				request.Topic = strings.TrimSuffix(args[1], "/#")
@@ -41,6 +39,10 @@ func TopicsCommand(e *cli.Env) *cobra.Command {
 				return err
 			case asJSON:
 				return e.PrintJSON(view, "  ")
+			case view.MatchRemedy != nil:
+				return printRemedy(e, *view.MatchRemedy)
+			case request.Commands && request.Match != "":
+				return errors.New("the queue manager runs an earlier release, with which --remedy cannot be combined with --match")
 			case request.Commands:
 				return printRemedy(e, view.Remedies[0])
 			}

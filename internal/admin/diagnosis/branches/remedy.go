@@ -32,15 +32,22 @@ type planner struct {
 	branch pubsub.BranchID
 	total  *pubsub.BranchRow
 	form   string // see pubsub.Survey
+
+	// If match is set, the remedy is only for the children in matches.
+	match   string
+	matches []pubsub.MatchedBranch
 }
 
 func (p *planner) where(pattern string) string {
+	if p.match != "" {
+		return fmt.Sprintf("the branches of '%s#' on %s that match '%s'", shorten(p.branch.Prefix(), 200), p.m.Name(), shorten(p.match, 200))
+	}
 	return fmt.Sprintf("'%s' on %s", shorten(pattern, 200), p.m.Name())
 }
 
 func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, survey *pubsub.Survey) []Remedy {
 	total := &survey.Total
-	p := planner{m, branch, total, survey.Form}
+	p := planner{m: m, branch: branch, total: total, form: survey.Form}
 	if branch.Root {
 		if total.KeptBy == pubsub.KeptByTreeLife {
 			return []Remedy{p.shortenTreeLife(), {Effect: "Choose a branch to see the remedies for topics that are in use."}}
@@ -54,9 +61,33 @@ func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, surv
 	return list
 }
 
+// matchRemedy is the remedy for what mainly keeps the matching children. It spares those that something else keeps.
+func matchRemedy(ctx context.Context, m *qmgr.Manager, r Request, survey *pubsub.Survey) Remedy {
+	if len(survey.Matches) == 0 {
+		return Remedy{Effect: fmt.Sprintf("No branch matches '%s'.", shorten(r.Match, 200))}
+	}
+	p := planner{m: m, branch: r.BranchID, total: &survey.Matched, match: r.Match}
+	p.matches = slices.DeleteFunc(survey.Matches, func(b pubsub.MatchedBranch) bool { return b.KeptBy != p.total.KeptBy })
+	return p.main(ctx)
+}
+
+func (p *planner) leafHolders(ctx context.Context) (subs []*pubsub.Sub, publishers []string) {
+	if p.match == "" {
+		return p.m.Topics().LeafHolders(ctx, p.branch)
+	}
+	for _, b := range p.matches {
+		itsSubs, itsPublishers := p.m.Topics().LeafHolders(ctx, pubsub.BranchID{Topic: b.Topic})
+		subs, publishers = append(subs, itsSubs...), append(publishers, itsPublishers...)
+	}
+	return subs, publishers
+}
+
 func (p *planner) main(ctx context.Context) Remedy {
 	switch p.total.KeptBy {
 	case pubsub.KeptByRetained:
+		if p.match != "" {
+			return p.clearMatches()
+		}
 		return p.clear(ctx)
 	case pubsub.KeptByTreeLife:
 		return p.shortenTreeLife()
@@ -65,7 +96,7 @@ func (p *planner) main(ctx context.Context) Remedy {
 	case pubsub.KeptByProxy:
 		return Remedy{Effect: "The subscribers are on other queue managers. Run qmgrd topics there."}
 	}
-	subs, publishers := p.m.Topics().LeafHolders(ctx, p.branch)
+	subs, publishers := p.leafHolders(ctx)
 	subs = slices.DeleteFunc(subs, func(s *pubsub.Sub) bool {
 		return s.Type == pubsub.SubProxy || s.Durable != (p.total.KeptBy == pubsub.KeptByDurable)
 	})
@@ -92,11 +123,23 @@ func naming(format, name string) (string, bool) {
 // then says when the topics go that a remedy leaves unused, and warns if it may hit a second application.
 func (p *planner) then() string {
 	text := p.whenUnusedGo()
-	if shares := p.total.AddedBy; len(shares) > 1 && shares[1].Topics > 1 {
+	shares := p.total.AddedBy
+	switch {
+	case len(shares) < 2:
+	case p.match != "", isCrowd(p.total.Applications, shares[0].Topics, p.total.Topics):
+		return fromMany(p.total.Applications, shares[0].Application) + text
+	case shares[1].Topics > 1:
 		return fmt.Sprintf("The branch also has %s of %s: choose a lower branch to spare them. %s", counted(shares[1].Topics, "topic"),
 			shares[1].Application, text)
 	}
 	return text
+}
+
+// isCrowd reports whether there is no main application, from which the others could be spared.
+func isCrowd(applications int, largest, all int64) bool { return applications > 10 && 10*largest < all }
+
+func fromMany(applications int, example string) string {
+	return fmt.Sprintf("The topics are from %s, such as %s. ", counted(int64(applications), "client"), example)
 }
 
 func (p *planner) whenUnusedGo() string { return pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE")) }
@@ -107,7 +150,7 @@ func (p *planner) shortenTreeLife() Remedy {
 		return Remedy{Effect: pubsub.WhenUnusedGo(life)}
 	}
 	elsewhere := ""
-	if !p.branch.Root {
+	if !p.branch.Root || p.match != "" {
 		elsewhere = fmt.Sprintf(" and %s from the rest of the tree", number(max(int64(p.m.Topics().UnusedCount())-p.total.Unused, 0)))
 	}
 	return Remedy{Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},

@@ -21,8 +21,7 @@ type clearing struct {
 
 // clear proposes to clear the branch, or the part of it that spares other applications.
 func (p *planner) clear(ctx context.Context) Remedy {
-	_, ok := naming(clearCommand, p.total.Pattern)
-	if !ok || pubsub.AboveWildcard(p.branch.Topic, pubsub.SchemeTopic) != p.branch.Topic {
+	if _, ok := clearBranch(p.branch.Topic); !ok {
 		return Remedy{Effect: "CLEAR TOPICSTR cannot name only this branch, because of the characters in its topic string."}
 	}
 	c := clearing{pattern: p.total.Pattern, count: p.total.Retained, bytes: p.total.Bytes}
@@ -31,12 +30,41 @@ func (p *planner) clear(ctx context.Context) Remedy {
 		c, note = p.narrow(ctx, p.measure(ctx, c.pattern))
 	}
 	command, _ := naming(clearCommand, c.pattern)
+	return p.clearRemedy(c, []string{command}, note+p.whenUnusedGo())
+}
+
+// clearBranch returns the command for a whole branch, and whether it names only that.
+func clearBranch(topic string) (command string, ok bool) {
+	command, ok = naming(clearCommand, topic+"/#")
+	return command, ok && pubsub.AboveWildcard(topic, pubsub.SchemeTopic) == topic
+}
+
+func (p *planner) clearMatches() Remedy {
+	var c clearing
+	var commands []string
+	for _, b := range p.matches {
+		if command, ok := clearBranch(b.Topic); ok {
+			commands, c.count, c.bytes = append(commands, command), c.count+b.Retained, c.bytes+b.Bytes
+		}
+	}
+	if len(commands) == 0 {
+		return Remedy{Effect: "CLEAR TOPICSTR cannot name only these branches, because of the characters in their topic strings."}
+	}
+	slices.Sort(commands)
+	note := ""
+	if left := p.total.Retained - c.count; left > 0 {
+		note = fmt.Sprintf("They keep %s, which this remedy does not cover. ", counted(left, "retained publication"))
+	}
+	return p.clearRemedy(c, commands, note+p.then())
+}
+
+func (p *planner) clearRemedy(c clearing, commands []string, note string) Remedy {
 	what, afterwards := counted(c.count, "retained publication"), "New subscribers will not receive them."
 	if p.m.Subscriptions().NeighborsMayReplay() {
 		afterwards = "A neighbor can send its copies back; to remove those too, add SCOPE(GLOBAL) on the publisher's queue manager."
 	}
-	return Remedy{Label: "Clear " + what, Commands: []string{command}, Discards: &c.count,
-		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s%s", what, size(c.bytes), p.where(c.pattern), afterwards, note, p.whenUnusedGo())}
+	return Remedy{Label: "Clear " + what, Commands: commands, Discards: &c.count,
+		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s", what, size(c.bytes), p.where(c.pattern), afterwards, note)}
 }
 
 // narrow prefers the form of the branch's topic strings, if that matches most publications of the main application and fewer of others.
@@ -47,11 +75,19 @@ func (p *planner) narrow(ctx context.Context, whole clearing) (chosen clearing, 
 		return whole, ""
 	}
 	chosen, main := whole, applications[0]
+	crowd := isCrowd(len(applications), whole.byApplication[main], whole.count)
 	if _, ok := naming(clearCommand, p.form); ok {
 		part := p.measure(ctx, p.form)
-		if 2*part.byApplication[main] > whole.byApplication[main] && part.notOf(main) < whole.notOf(main) {
+		spares := 2*part.byApplication[main] > whole.byApplication[main] && part.notOf(main) < whole.notOf(main)
+		if crowd {
+			spares = 2*part.count > whole.count && part.count < whole.count
+		}
+		if spares {
 			chosen, note = part, fmt.Sprintf("The branch keeps its other %s. ", counted(whole.count-part.count, "retained publication"))
 		}
+	}
+	if crowd {
+		return chosen, fromMany(len(chosen.byApplication), chosen.applications()[0]) + note
 	}
 	others := slices.DeleteFunc(chosen.applications(), func(name string) bool { return name == main })
 	if len(others) == 0 {

@@ -102,6 +102,15 @@ func cells(name string, r *pubsub.BranchRow) []string {
 		number(r.Subscriptions()), number(r.Unused), string(r.KeptBy), textfile.Escape(addedBy(r))}
 }
 
+func matchAdvice(r *pubsub.BranchRow) string {
+	text := "TEXT"
+	if shape := strings.TrimPrefix(r.Pattern, "+"); strings.Trim(shape, "/+#") != "" {
+		text = "'" + shorten(shape, 200) + "'"
+	}
+	return fmt.Sprintf("'%s' stands for branches such as '%s'. For their remedy, run qmgrd topics with --match %s --remedy.",
+		shorten(r.Pattern, 200), shorten(r.Example, 200), text)
+}
+
 // commandLabel precedes a command, which is not wrapped so that it can be copied.
 const commandLabel = "Remedy: "
 
@@ -118,6 +127,9 @@ func (v *View) Text(columns int) string {
 		table = append(table, cells(name, r))
 		if r.MostlyIn != "" && !strings.HasPrefix(r.Pattern, r.MostlyIn+"/") {
 			notes = append(notes, fmt.Sprintf("Most of '%s' is in '%s'.", shorten(r.Topic, 200), shorten(r.MostlyIn, 200)))
+		}
+		if r.Example != "" && v.Memory != nil { // at the root, no branch holds such a row
+			notes = append(notes, matchAdvice(r))
 		}
 	}
 	notes = append(notes, v.Summary)

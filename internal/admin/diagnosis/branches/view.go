@@ -43,6 +43,8 @@ type View struct {
 	pubsub.Survey
 	Summary  string   `json:"summary"`  // Total in words
 	Remedies []Remedy `json:"remedies"` // the first is for what mainly keeps the branch
+	// MatchRemedy is only for the branches that Request.Match selects. It needs Request.Commands.
+	MatchRemedy *Remedy `json:"matchRemedy,omitempty"`
 	// Only the root has these.
 	Memory   *pubsub.Pressure `json:"memory,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
@@ -55,7 +57,7 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 		return nil, fmt.Errorf("cannot sort by %.40q: use %s", r.Sort, Orders)
 	}
 	survey := m.Topics().Survey(ctx, pubsub.SurveyQuery{BranchID: r.BranchID, Measure: measure, Limit: r.Limit, Match: r.Match,
-		Unfolded: r.Unfolded || r.Match != ""})
+		Unfolded: r.Unfolded || r.Match != "", Names: r.Commands && r.Match != ""})
 	if survey == nil {
 		return nil, cmp.Or(ctx.Err(), missing(r.Topic))
 	}
@@ -66,6 +68,10 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 		if !r.Commands && remedy.CommandCount > 1 {
 			remedy.Commands = nil
 		}
+	}
+	if r.Commands && r.Match != "" {
+		v.MatchRemedy = new(matchRemedy(ctx, m, r, survey))
+		v.MatchRemedy.CommandCount = len(v.MatchRemedy.Commands)
 	}
 	if r.Root {
 		v.Memory = new(m.Topics().Pressure())

@@ -256,3 +256,80 @@ func TestViewFitsANarrowTerminal(t *testing.T) {
 		}
 	})
 }
+
+func TestManyClientsLeakAsOne(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("settings", "meters/config", 1)
+		for i := range 700 {
+			r.publish(fmt.Sprint("meter-", i), fmt.Sprintf("meters/%d/kwh", i), 1)
+			r.publish(fmt.Sprint("lamp-", i), fmt.Sprint(i, "/state"), 1)
+			r.disconnect(fmt.Sprint("meter-", i))
+			r.disconnect(fmt.Sprint("lamp-", i))
+		}
+		time.Sleep(time.Hour)
+		r.want(r.findings(), "meters Growing 701 clients, such as meter-0, have added 1402 topics to meters/+/kwh",
+			"(root) Growing 700 clients, such as lamp-0, have added 1400 topics to +/state (such as ")
+		v := r.view("meters")
+		r.want(v.Text(0), "meters/+/kwh (700) 1,400", "meters/config 1", "Remedy: CLEAR TOPICSTR('meters/+/kwh')",
+			"The topics are from 700 clients, such as meter-0.")
+		if len(v.Rows) != 2 || strings.Contains(v.Text(0), "spare") {
+			t.Error(v.Text(0))
+		}
+		r.want(r.view("").Text(0), "+/state (700) 1,400", "--match '/state' --remedy")
+
+		for i := range 1000 {
+			r.publish("leak", fmt.Sprintf("meters/big/%d", i), 1)
+		}
+		r.want(r.findings(), "leak has added 1001 topics", "701 clients, such as meter-0, have added 1402 topics")
+		r.want(r.view("meters").Text(0), "meters/big/+ 1,001", "meters/+/kwh (700)")
+	})
+}
+
+func TestAFewApplicationsKeepTheirRowsAndMakeNoCrowd(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for i := range 40 * 5 {
+			r.publish(fmt.Sprint("app", i%40), fmt.Sprintf("t/%d/%d", i%40, i), 1)
+		}
+		if v := r.view("t"); len(v.Rows) != 21 || strings.Contains(r.findings(), "Growing") {
+			t.Error(v.Text(0), r.findings())
+		}
+	})
+}
+
+func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
+	withRig(t, func(r *rig) {
+		apply := func(match, effect string) {
+			t.Helper()
+			synctest.Wait()
+			request := branches.Request{BranchID: pubsub.BranchID{Root: true}, Match: match, Limit: 5, Commands: true}
+			v, err := branches.Of(t.Context(), r.Manager, request)
+			r.check(err)
+			r.want(v.MatchRemedy.Effect, effect)
+			for _, command := range v.MatchRemedy.Commands {
+				r.OK(command)
+			}
+		}
+		r.publish("shop", "fx/yen", 1)
+		for i := range 300 {
+			r.publish("shop", fmt.Sprintf("cart.%d.total", i), 1)
+		}
+		r.want(r.view("").Text(0), "\n+ (301) 302", "'+' stands for branches such as 'cart.")
+		r.subscribe("audit", "cart.audit", "audit")
+		r.disconnect("audit")
+		r.publish("shop", "cart.\x1b", 1)
+		apply("CART", "Removes 300 retained publications (300 B) from the branches of '#' on QM1 that match 'CART'")
+		apply("cart", "Removes 300 unused topics")
+		apply("basket", "No branch matches 'basket'")
+
+		for i := range 30 {
+			r.publish("shop", fmt.Sprint(i, "/state"), 1)
+			r.subscribe("shop", fmt.Sprint("reply.", i), fmt.Sprint("R", i))
+		}
+		r.disconnect("shop")
+		apply("/state", "Removes 30 retained publications")
+		apply("reply.", "Removes 30 durable subscriptions")
+		if r.view("fx").Total.Retained != 1 || r.view("cart.audit").Total.Durable != 1 || r.view("").Total.Retained != 2 {
+			t.Error(r.view("").Text(0))
+		}
+	})
+}
