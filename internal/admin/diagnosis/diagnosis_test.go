@@ -91,3 +91,19 @@ func TestDetailOfAnUnknownName(t *testing.T) {
 		}
 	}
 }
+
+func TestSystemQueuesWithApplicationsMessagesAreNotInternal(t *testing.T) {
+	for internal, names := range map[bool][]string{
+		false: {"ORDERS", "ADMIN.Q", qmgr.InboxPrefix + "1", qmgr.PublicationQueue, managedDurable + "1", "SYSTEM.DDELAY.LOCAL.QUEUE",
+			"SYSTEM.BROKER.AGGR.REPLY", "SYSTEM.BROKER.AGGR.P.UNKNOWN", "SYSTEM.DEAD.LETTER.QUEUE", "SYSTEM.CLUSTER.TRANSMIT.QUEUE",
+			"SYSTEM.QSG.TRANSMIT.QUEUE", "SYSTEM.DEFAULT.LOCAL.QUEUE", "SYSTEM.OF.A.NEW.FEATURE"},
+		true: {"SYSTEM.RETAINED.PUB.QUEUE", "SYSTEM.ADMIN.QMGR.EVENT", "SYSTEM.BROKER.AGGR.TIMEOUT", "SYSTEM.CHANNEL.SYNCQ",
+			"SYSTEM.INTER.QMGR.CONTROL", "SYSTEM.DURABLE.SUBSCRIBER.QUEUE"},
+	} {
+		for _, name := range names {
+			if IsInternalQueue(name) != internal {
+				t.Errorf("%s: want %v", name, internal)
+			}
+		}
+	}
+}

@@ -21,8 +21,13 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 		Uptime: now.Sub(s.started).Seconds(), Conns: a.Conns, Topics: a.Topics, Subs: a.Subs, Commits: st.Commits,
 		Syncs: st.Syncs, Written: st.BytesWritten, LogBytes: st.LogBytes, Published: a.Published,
 		Queues: make([]api.TopQueue, 0, len(a.Queues)), ByTopic: []api.TopTopic{}, OtherTopics: a.OtherTopics}
+	admin := exchange.IdentityOf(r).Admin
 	for _, q := range a.Queues {
-		t.Queues = append(t.Queues, api.TopQueue(q))
+		row := api.TopQueue{Name: q.Name, Depth: q.Depth, Max: q.Max, In: q.In, Out: q.Out, Puts: q.Puts, Gets: q.Gets}
+		if q.Depth > 0 {
+			row.Owner = diagnosis.QueueOwner(s.opt.Manager, q.Name, admin)
+		}
+		t.Queues = append(t.Queues, row)
 	}
 	if query := r.URL.Query(); query.Has("known") {
 		t.OmitKnown(query.Get("known"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -38,19 +39,32 @@ func (v *View) reportChannels(previous *api.Top, dt float64) []channelReport {
 	return append(stalled, running...)
 }
 
-// channelTable draws up to limit channels and a blank line, or nothing if there are none.
-func channelTable(list []channelReport, w, limit int) []topLine {
-	if limit = min(limit, len(list)); limit == 0 {
+// channelTable draws a heading, up to limit rows and a blank line, or nothing. With sumIdle, several idle channels share a row.
+func channelTable(list []channelReport, w, limit int, sumIdle bool) []topLine {
+	if limit <= 0 || len(list) == 0 {
 		return nil
 	}
-	row := rowsOf("%8s %10s %7s %7s", w)
-	out := []topLine{row(fmt.Sprintf("CHANNEL (%d of %d)", limit, len(list)), styleHead, "TYPE", "STATUS", "MSG/s", "BATCH/s")}
-	for _, c := range list[:limit] {
+	idle := slices.IndexFunc(list, func(c channelReport) bool { return c.Status == "RUNNING" && c.Messages == 0 })
+	if !sumIdle || idle < 0 || idle == len(list)-1 {
+		idle = len(list)
+	}
+	row, shown := rowsOf("%8s %10s %7s %7s", w), min(limit, idle)
+	out := []topLine{{}}
+	for _, c := range list[:shown] {
 		style := stylePlain
 		if c.Status != "RUNNING" {
 			style = styleHot
 		}
 		out = append(out, row(c.Name, style, c.Type, c.Status, short(c.Messages), short(c.Batches)))
 	}
+	if shown < min(limit, len(list)) {
+		var names []string
+		for _, c := range list[idle:] {
+			names = append(names, c.Name)
+		}
+		out = append(out, topLine{fitWidth(fmt.Sprintf("%d running and idle: %s", len(names), strings.Join(names, ", ")), w), stylePlain})
+		shown = len(list)
+	}
+	out[0] = row(fmt.Sprintf("CHANNEL (%d of %d)", shown, len(list)), styleHead, "TYPE", "STATUS", "MSG/s", "BATCH/s")
 	return append(out, topLine{})
 }

@@ -27,7 +27,7 @@ func (v *View) reportMembers(previous *api.Top, dt float64) (list []memberReport
 
 // memberTable draws up to limit members and a blank line, or nothing if there are none.
 func memberTable(list []memberReport, w, limit int) []topLine {
-	if limit = min(limit, len(list)); limit == 0 {
+	if limit = min(limit, len(list)); limit <= 0 {
 		return nil
 	}
 	row := rowsOf("%10v %10v %10v %7v", w)

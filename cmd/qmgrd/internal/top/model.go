@@ -107,6 +107,7 @@ type topQueueReport struct {
 	Out   int     `json:"outputHandles"`
 	Puts  float64 `json:"putsPerSecond"`
 	Gets  float64 `json:"getsPerSecond"`
+	Owner string  `json:"owner,omitempty"`
 }
 
 // full is the depth in percent of MAXDEPTH.
@@ -164,10 +165,10 @@ func (v *View) Report() *Report {
 	})
 	r.Queues = slices.Grow(r.Queues, len(t.Queues))
 	for i, q := range t.Queues {
-		if !v.shows(q.Name) {
+		if !v.shows(q.Name) && !v.shows(q.Owner) {
 			continue
 		}
-		row := topQueueReport{Name: q.Name, Depth: q.Depth, Max: q.Max, In: q.In, Out: q.Out}
+		row := topQueueReport{Name: q.Name, Depth: q.Depth, Max: q.Max, In: q.In, Out: q.Out, Owner: q.Owner}
 		var old api.TopQueue // zero if the queue is new
 		if i < len(p.Queues) && p.Queues[i].Name == q.Name {
 			old = p.Queues[i]

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
@@ -32,6 +33,9 @@ type topLine struct {
 // hotPercent of MAXDEPTH is where a queue is marked, as QDEPTHHI's default.
 const hotPercent = 80
 
+// minQueueRows stay free for queues, however much else there is to show.
+const minQueueRows = 5
+
 // render draws the screen.
 func (v *View) render(w, h int) []topLine {
 	if w < 1 || h < 1 {
@@ -47,12 +51,11 @@ func (v *View) render(w, h int) []topLine {
 		lines = append(lines, v.allFindings(r.Findings, w, h-len(lines)-1)...)
 	default:
 		lines = append(v.summary(r), topLine{})
+		queues := v.ranked(v.listed(r.Queues))
 		if v.part == topBoth {
-			lines = append(lines, findingLines(r.Findings, w, h/4, h/2)...)
-			lines = append(lines, channelTable(r.Channels, w, h/5)...)
-			lines = append(lines, memberTable(r.Members, w, h/8)...)
+			lines = append(lines, v.aboveQueues(r, w, h, h-len(lines)-2-min(len(queues), minQueueRows, h/4))...)
 		}
-		lines = append(lines, v.tables(r, w, max(h-len(lines)-1, 0))...)
+		lines = append(lines, v.tables(r, queues, w, max(h-len(lines)-1, 0))...)
 	}
 	if len(lines) > h-1 {
 		lines = lines[:h-1]
@@ -67,15 +70,28 @@ func (v *View) render(w, h int) []topLine {
 	return lines
 }
 
+// aboveQueues draws the findings, channels and members in at most room lines of a screen of h.
+func (v *View) aboveQueues(r *Report, w, h, room int) []topLine {
+	const frame = 2 // a heading and a blank line
+	forFindings := room - frame
+	if len(r.Channels) > 0 && forFindings > 2*frame {
+		forFindings -= frame + 1
+	}
+	lines := findingLines(r.Findings, w, min(h/4, forFindings), min(h/2, forFindings))
+	lines = append(lines, channelTable(r.Channels, w, min(h/5, room-len(lines)-frame), v.filter == "")...)
+	return append(lines, memberTable(r.Members, w, min(h/8, room-len(lines)-frame))...)
+}
+
 // Text is a picture with every row, for --once.
 func (v *View) Text(w int) []string {
 	r := v.Report()
 	lines := v.summary(r)
 	lines = append(lines, topLine{})
 	lines = append(lines, findingLines(r.Findings, w, math.MaxInt, math.MaxInt)...)
-	lines = append(lines, channelTable(r.Channels, w, len(r.Channels))...)
+	lines = append(lines, channelTable(r.Channels, w, len(r.Channels), false)...)
 	lines = append(lines, memberTable(r.Members, w, len(r.Members))...)
-	lines = append(lines, queueTable(v.listed(r.Queues), w)...)
+	queues, firstQueue := v.listed(r.Queues), len(lines)+1
+	lines = append(lines, queueTable(queues, w, false)...)
 	if len(r.ByTopic) > 0 {
 		lines = append(lines, topLine{})
 		lines = append(lines, topicTable(r.ByTopic, w)...)
@@ -83,6 +99,11 @@ func (v *View) Text(w int) []string {
 	out := make([]string, len(lines))
 	for i, l := range lines {
 		out[i] = strings.TrimRight(clipWidth(l.text, w), " ")
+	}
+	for i, q := range queues { // an owner follows the columns, which scripts read by their position
+		if q.Owner != "" {
+			out[firstQueue+i] += "  " + clipWidth(q.Owner, w)
+		}
 	}
 	return out
 }
@@ -121,18 +142,17 @@ func (v *View) summary(r *Report) []topLine {
 }
 
 // tables fill h lines: queues, and topics in the lower third when any are published to.
-func (v *View) tables(r *Report, w, h int) []topLine {
-	listed := v.listed(r.Queues)
+func (v *View) tables(r *Report, listed []topQueueReport, w, h int) []topLine {
 	at := min(max(v.scroll, 0), len(listed))
 	from, to := max(at-h, 0), min(at+h, len(listed)) // the window shows no other rows, so they stay blank
-	near, queues := queueTable(listed[from:to], w), make([]topLine, 1+len(listed))
+	near, queues := queueTable(listed[from:to], w, true), make([]topLine, 1+len(listed))
 	queues[0] = near[0]
 	copy(queues[1+from:], near[1:])
 	topics := topicTable(r.ByTopic, w)
 	switch {
 	case v.part == topTopicsOnly:
 		return v.window(topics, h)
-	case v.part == topQueuesOnly || len(r.ByTopic) == 0 || h < 9:
+	case v.part == topQueuesOnly || len(r.ByTopic) == 0 || h < 5+min(len(listed), minQueueRows):
 		return v.window(queues, h)
 	}
 	low := min(len(topics), max(h/3, 3))
@@ -166,24 +186,53 @@ func (v *View) listed(queues []topQueueReport) []topQueueReport {
 	})
 }
 
+// ranked refines the default order for the screen: busy and nearly full queues come first, and the queue manager's own last.
+func (v *View) ranked(queues []topQueueReport) []topQueueReport {
+	if SortWords[v.sort] != "busy" {
+		return queues
+	}
+	var first, idle, internal []topQueueReport
+	for _, q := range queues {
+		switch hot := q.full() >= hotPercent; {
+		case !hot && diagnosis.IsInternalQueue(q.Name):
+			internal = append(internal, q)
+		case hot, q.Puts+q.Gets > 0:
+			first = append(first, q)
+		default:
+			idle = append(idle, q)
+		}
+	}
+	return slices.Concat(first, idle, internal)
+}
+
 // rowsOf returns a function that draws a row of w columns: a name, and then the values in a format.
 func rowsOf(format string, w int) func(name string, style topStyle, values ...any) topLine {
 	return func(name string, style topStyle, values ...any) topLine {
 		tail := fmt.Sprintf(format, values...)
-		return topLine{fitWidth(name, max(w-len(tail)-1, 8)) + " " + tail, style}
+		room := nameWidth(w, tail)
+		if style != styleHead {
+			name = shorten(name, room, room/2)
+		}
+		return topLine{fitWidth(name, room) + " " + tail, style}
 	}
 }
 
-func queueTable(list []topQueueReport, w int) []topLine {
-	row := rowsOf(queueColumns, w)
+func nameWidth(w int, tail string) int { return max(w-len(tail)-1, 8) }
+
+func queueTable(list []topQueueReport, w int, withOwners bool) []topLine {
+	row, room := rowsOf(queueColumns, w), nameWidth(w, fmt.Sprintf(queueColumns, "", "", "", "", "", ""))
 	out := []topLine{row("QUEUE", styleHead, "DEPTH", "FULL", "PUT/s", "GET/s", "IN", "OUT")}
+	names := shortenAll(list, func(q topQueueReport) string { return q.Name }, room)
 	for i := range list {
 		q := &list[i]
 		style := stylePlain
 		if q.full() >= hotPercent {
 			style = styleHot
 		}
-		out = append(out, row(q.Name, style, fmt.Sprint(q.Depth), fmt.Sprintf("%.0f%%", q.full()), short(q.Puts),
+		if withOwners && q.Owner != "" {
+			names[i] = withOwner(q.Name, q.Owner, room)
+		}
+		out = append(out, row(names[i], style, fmt.Sprint(q.Depth), fmt.Sprintf("%.0f%%", q.full()), short(q.Puts),
 			short(q.Gets), fmt.Sprint(q.In), fmt.Sprint(q.Out)))
 	}
 	return out
@@ -192,8 +241,9 @@ func queueTable(list []topQueueReport, w int) []topLine {
 func topicTable(list []topTopicReport, w int) []topLine {
 	row := rowsOf(topicColumns, w)
 	out := []topLine{row("TOPIC PUBLISHED TO", styleHead, "PUB/s", "COUNTED")}
-	for _, t := range list {
-		out = append(out, row(t.Topic, stylePlain, short(t.Rate), fmt.Sprint(t.Count)))
+	topics := shortenAll(list, func(t topTopicReport) string { return t.Topic }, nameWidth(w, fmt.Sprintf(topicColumns, "", "")))
+	for i, t := range list {
+		out = append(out, row(topics[i], stylePlain, short(t.Rate), fmt.Sprint(t.Count)))
 	}
 	return out
 }

@@ -43,6 +43,8 @@ type TopQueue struct {
 	Out   int    `json:"outputHandles"`
 	Puts  uint64 `json:"puts"`
 	Gets  uint64 `json:"gets"`
+
+	Owner string `json:"owner,omitempty"` // its MQTT session or subscription, while it has messages
 }
 
 // TopTopic is a topic string.

@@ -25,8 +25,10 @@ func (q *TopQueue) sum() uint64 {
 		h = (h ^ n) * 0x9E3779B97F4A7C15
 		h ^= h >> 32
 	}
-	for i := range len(q.Name) {
-		mix(uint64(q.Name[i]))
+	for _, text := range [...]string{q.Name, q.Owner} {
+		for i := range len(text) {
+			mix(uint64(text[i]))
+		}
 	}
 	for _, n := range [...]uint64{uint64(q.Depth), uint64(q.Max), uint64(q.In), uint64(q.Out), q.Puts, q.Gets} {
 		mix(n)

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -99,16 +98,7 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 
 // describe returns the DESCR of a queue. A managed queue has that of its model, so it names its subscription instead.
 func describe(m *qmgr.Manager, queue *qmgr.Def, admin bool) string {
-	switch s := diagnosis.OwnerOf(m, queue.Name); {
-	case s == nil:
-		return strings.TrimSpace(queue.Get("DESCR"))
-	case !admin:
-		return "The queue of a subscription"
-	case s.Name == "":
-		return fmt.Sprintf("A subscription to '%.200s'", s.Topic)
-	default:
-		return fmt.Sprintf("Subscription '%.200s' to '%.200s'", s.Name, s.Topic)
-	}
+	return cmp.Or(diagnosis.QueueOwner(m, queue.Name, admin), strings.TrimSpace(queue.Get("DESCR")))
 }
 
 func backoutQueues(all []qmgr.QueueMetrics) map[string]bool {
@@ -138,7 +128,6 @@ func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
 	case query.System || !strings.HasPrefix(q.Name, "SYSTEM."):
 		return true
 	}
-	// Application messages can be stuck on these SYSTEM queues, so they are listed once they have been used.
-	return (q.Depth > 0 || q.Puts > 0) &&
-		(q.Name == deadQueue || q.Def.Get("USAGE") == "XMITQ" || strings.HasPrefix(q.Name, "SYSTEM.MANAGED."))
+	// Applications' messages can be stuck on a SYSTEM queue, so it is listed once it has been used.
+	return (q.Depth > 0 || q.Puts > 0) && (q.Name == deadQueue || !diagnosis.IsInternalQueue(q.Name))
 }
