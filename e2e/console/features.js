@@ -176,20 +176,23 @@ test('queues are sorted by rate', async () => {
   await see(page, '[aria-label=Queues]', /RATE\.B.*RATE\.A/);
 });
 
-test('the overview warns of what is running out', async t => {
+test('the cards of the overview repeat the findings, and judge nothing themselves', async t => {
   t.after(() => Promise.all(['overview', 'status'].map(name => page.unroute(`**/qmgrd/${name}`))));
   await page.route('**/qmgrd/status', route =>
-    route.fulfill({ json: { status: 'Running', listeners: null, warnings: [MARKUP], instances: [{ host: 'a', mode: 'Active' }] } }));
-  for (const { used, full, expires, warnings } of [
-    { used: 50, full: false, expires: 29 * 86400000, warnings: ['Tight', 'Nearly full', 'Renew soon'] },
-    { used: 101, full: true, expires: -1000, warnings: ['Over budget', 'Full', 'Renew now'] },
+    route.fulfill({ json: { status: 'Running', listeners: null, instances: [{ host: 'a', mode: 'Active' }] } }));
+  for (const { used, problems } of [
+    { used: 50, problems: ['Memory low', 'Disk nearly full', 'Expires soon', 'No standby'] },
+    { used: 101, problems: ['Disk full', 'Not valid', 'Standby not ready'] },
+    { used: 102, problems: [] },
   ]) {
-    await page.route('**/qmgrd/overview', route => route.fulfill({ json: { time: 0, started: 0, connections: 0, discards: [],
-      memory: { used, budget: 100, tight: true }, disk: { total: 100, free: 9, log: 0, full }, certificates: [{ label: MARKUP, expires }] } }));
+    const findings = problems.map(problem => ({ kind: 'queue manager', name: 'SHOP', problem, cause: MARKUP }));
+    await page.route('**/qmgrd/overview', route => route.fulfill({ json: { time: 0, started: 0, connections: 0, discards: [], findings,
+      memory: { used, budget: 100 }, disk: { total: 100, free: 9, log: 0 }, certificates: [{ label: MARKUP, expires: 1000 }] } }));
     await open(page, `overview?${used}`);
     await see(page, 'main', `${used} bytes in use`, 'Multi-instance');
-    for (const selector of ['dt', '.notice']) await see(page, selector, MARKUP);
-    await see(page, 'main', ...[...warnings, 'No standby'].map(text => new RegExp(text)));
+    await see(page, 'dt', MARKUP);
+    for (const problem of problems) await see(page, 'tr', problem, MARKUP);
+    assert.deepEqual(await page.locator('section .badge').allTextContents(), problems);
   }
 });
 
@@ -246,7 +249,7 @@ test('the whole network shows a fault beyond a partner, by keyboard and in the d
 
 test('a finding leads to its section of the manual, which can be searched', async () => {
   await page.locator('.finding', { hasText: 'channel HUB.DEPOT' }).getByText('Help').click();
-  await see(page, 'article h2:focus', 'Troubleshooting');
+  await see(page, 'article h3:focus', 'A channel does not run');
   await page.keyboard.press('/');
   await page.keyboard.insertText('2035');
   await see(page, 'section', 'MQRC_NOT_AUTHORIZED', 'grant the missing authority');

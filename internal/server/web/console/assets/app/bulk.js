@@ -27,17 +27,21 @@ const describe = (action, p) => `${count(p.done, 'message')} ${PAST[action]}, ${
 export const markQueue = queue => get('qmgrd/messages', { queue, limit: 1 });
 
 /**
- * Runs an action and returns its totals as text.
+ * Runs an action and returns its totals.
  * @param {keyof typeof PAST} action @param {string} queue @param {(Counted | Scan) & {to?: string}} request
  * @param {(text: string, progress: Progress) => void} report @param {AbortSignal} signal
  * @param {(line: {message?: import('./message.js').Message}, text: string) => void} [each] Receives each message.
  */
 export async function runBulk(action, queue, request, report, signal, each) {
-  let totals = '';
+  let totals = { text: '', done: 0, failed: 0 };
   const response = await send('POST', `qmgrd/messages/${action}${queryString({ queue })}`, JSON.stringify(request), undefined, signal);
   await readLines(response, (/** @type {Progress | {message?: import('./message.js').Message}} */ line, text) => {
-    if ('examined' in line) report(totals = describe(action, line), line);
-    else each?.(line, text);
+    if ('examined' in line) {
+      totals = { text: describe(action, line), done: line.done, failed: line.failed };
+      report(totals.text, line);
+    } else {
+      each?.(line, text);
+    }
   });
   return totals;
 }
@@ -64,13 +68,11 @@ function remove(action, queue, { request, onRemoved }, to) {
   let removed = 0;
   return async (report, signal) => {
     const earlier = removed, rest = 'all' in request ? { ...request, limit: request.limit - removed } : request;
-    let failed = 0;
     const totals = await runBulk(action, queue, { ...rest, to: to?.value.trim() }, (text, progress) => {
       removed = earlier + progress.done;
-      failed = progress.failed;
       report(text);
     }, signal);
-    if (!failed) onRemoved?.();
+    if (!totals.failed) onRemoved?.();
     return totals;
   };
 }

@@ -98,5 +98,5 @@ export function diagnose(q, senders) {
   const explained = channels.length ? ['No consumer', 'Old messages', 'Uncommitted', ...stopped ? ['Get disabled'] : []] : [];
   const own = q.findings.filter(f => !explained.includes(f.problem)).map(({ severe, problem, cause, manual }) => ({ manual,
     ...finding(severe ? 'bad' : 'warn', problem, `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`, ...remediesFor(q, problem)) }));
-  return [...own, ...channels.map(f => ({ ...f, manual: 'channels#troubleshooting' }))];
+  return [...own, ...channels.map(f => ({ ...f, manual: 'reference/problems#a-channel-does-not-run' }))];
 }

@@ -2,6 +2,8 @@
 import { h } from './dom.js';
 import { bar, button } from './widgets.js';
 
+/** @typedef {{text: string, done: number, failed: number}} Totals The result of an action on several things. */
+
 /**
  * @typedef {object} Action
  * @property {string} title
@@ -9,8 +11,14 @@ import { bar, button } from './widgets.js';
  * @property {string} [warning] What it destroys.
  * @property {string} [then] The page to open after it has succeeded.
  * @property {boolean} [repeatable] It changes nothing, and can be run again.
- * @property {(report: (progress: string) => void, cancelled: AbortSignal) => Promise<string>} run Returns the result.
+ * @property {(report: (progress: string) => void, cancelled: AbortSignal) => Promise<string | Totals>} run Returns the result.
  */
+
+/** @param {string | Totals} result @returns {import('./widgets.js').Tone} */
+function toneOf(result) {
+  if (typeof result === 'string' || !result.failed) return 'good';
+  return result.done ? 'warn' : 'bad';
+}
 
 /**
  * Closing the dialog cancels a running action.
@@ -30,12 +38,13 @@ export function ask({ title, verb, warning, then, repeatable, run }, ...content)
     submit.ariaDisabled = 'true';
     status.textContent = problem.textContent = '';
     try {
-      status.textContent = await run(progress => (status.textContent = progress), cancel.signal);
+      const result = await run(progress => (status.textContent = progress), cancel.signal);
+      status.textContent = typeof result === 'string' ? result : result.text;
       if (repeatable) {
         submit.ariaDisabled = 'false';
         return;
       }
-      status.classList.add('good');
+      status.classList.add(toneOf(result));
       submit.hidden = true;
       close.textContent = 'Close';
       close.focus();

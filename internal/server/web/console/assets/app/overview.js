@@ -11,18 +11,15 @@ import { badge, card, columns, fields, link, queueLink, stack, table } from './w
 /**
  * @import { Child } from './dom.js'
  * @import { Finding } from './findings.js'
- * @typedef {{time: number, started: number, connections: number, memory: {used: number, budget: number, tight: boolean},
- *   disk: {total: number, free: number, log: number, full: boolean}, discards: {reason: string, messages: number}[],
+ * @typedef {{time: number, started: number, connections: number, memory: {used: number, budget: number},
+ *   disk: {total: number, free: number, log: number}, discards: {reason: string, messages: number}[],
  *   certificates: {label: string, expires: number}[], version: string, findings?: Finding[]}} Overview
  * @typedef {{name: string, role: string, inSync: boolean, notReady?: string}} Replica
  * @typedef {{remote: {name: string}, status: string, lagSeconds: number}} Groups
- * @typedef {{status: string, warnings?: string[], listeners: {address: string}[] | null, instances?: {host: string, mode: string}[],
+ * @typedef {{status: string, listeners: {address: string}[] | null, instances?: {host: string, mode: string}[],
  *   nativeHA?: {instance: string, instances: Replica[], groups?: Groups}}} Status
  */
 
-// These two match the alert rules in packaging/monitoring.
-const LOW_DISK_SHARE = 0.1;
-const EXPIRY_WARNING_SECONDS = 30 * 86400;
 const MAX_CERTIFICATES = 5;
 
 /** @param {import('./view.js').View} view */
@@ -35,17 +32,18 @@ export function overviewView(view) {
     const [o, status, queues] = await Promise.all([get('qmgrd/overview'), get('qmgrd/status'), get('qmgrd/queues', { limit: 1 })]);
     return () => {
       traffic.add(queues);
-      const findings = nested(o.findings), warnings = (status.warnings ?? []).filter(text => !findings.some(f => repeats(f, text)));
       update(content, note(`${status.status} · Started ${dateTime(o.started)} · qmgrd ${o.version}`),
-        stack(...warnings.map(text => h('p', { class: 'notice warn' }, text))),
-        findingTable(findings), traffic.charts(),
-        columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(status)));
+        findingTable(nested(o.findings)), traffic.charts(),
+        columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(o, status)));
     };
   });
 }
 
-/** Reports whether a warning of the status only repeats a finding. @param {Finding} finding @param {string} warning */
-const repeats = ({ name, cause }, warning) => cause !== '' && (warning === cause || warning.endsWith(cause) && warning.includes(name));
+/** A card has no thresholds of its own. It repeats the first finding with one of its problems. @param {Overview} o @param {string[]} problems */
+function warningOf({ findings = [] }, ...problems) {
+  const found = problems.map(problem => findings.find(f => f.problem === problem)).find(Boolean);
+  return found && problemBadge(found);
+}
 
 /** @param {Finding} finding */
 function subject({ kind, name }) {
@@ -77,14 +75,19 @@ const note = text => h('p', { class: 'muted' }, text);
 const gauge = (label, value, max) => h('meter', { class: 'gauge', 'aria-label': label, value, max, high: 0.9 * max, optimum: 0 });
 
 /** @param {Overview} overview */
-const memoryCard = ({ memory: { used, budget, tight } }) => card('Memory',
-  headline(`${bytes(used)} in use`, used > budget ? badge('bad', 'Over budget') : tight && badge('warn', 'Tight')),
-  gauge('Memory in use', used, budget), fields([['Budget', bytes(budget)]]));
+function memoryCard(overview) {
+  const { used, budget } = overview.memory;
+  return card('Memory', headline(`${bytes(used)} in use`, warningOf(overview, 'Memory low')),
+    gauge('Memory in use', used, budget), fields([['Budget', bytes(budget)]]));
+}
 
 /** @param {Overview} overview */
-const diskCard = ({ disk: { total, free, log, full } }) => card('Disk',
-  headline(total ? `${bytes(free)} free` : 'Unknown', full ? badge('bad', 'Full') : free < LOW_DISK_SHARE * total && badge('warn', 'Nearly full')),
-  total > 0 && gauge('Disk space in use', total - free, total), fields([['File system', total > 0 && bytes(total)], ['Recovery log', bytes(log)]]));
+function diskCard(overview) {
+  const { total, free, log } = overview.disk;
+  return card('Disk', headline(total ? `${bytes(free)} free` : 'Unknown', warningOf(overview, 'Disk full', 'Disk nearly full')),
+    total > 0 && gauge('Disk space in use', total - free, total),
+    fields([['File system', total > 0 && bytes(total)], ['Recovery log', bytes(log)]]));
+}
 
 /** @param {Overview} overview @param {Status} status */
 const connectionCard = ({ connections }, { listeners }) => card('Connections', headline(number(connections)),
@@ -96,12 +99,13 @@ const discardCard = ({ discards }) => card('Discarded messages',
   headline(`${number(discards.reduce((sum, d) => sum + d.messages, 0))} since the start`), fields(discards.map(d => [d.reason, number(d.messages)])));
 
 /** @param {Overview} overview */
-function certificateCard({ certificates, time }) {
+function certificateCard(overview) {
+  const { certificates, time } = overview;
   if (!certificates.length) return card('Certificates', headline('None'));
   const left = (certificates[0].expires - time) / 1000, more = certificates.length - MAX_CERTIFICATES;
   return card('Certificates',
-    left <= 0 ? headline(`Expired ${duration(-left)} ago`, badge('bad', 'Renew now'))
-      : headline(`Next expiry in ${duration(left)}`, left < EXPIRY_WARNING_SECONDS && badge('warn', 'Renew soon')),
+    headline(left <= 0 ? `Expired ${duration(-left)} ago` : `Next expiry in ${duration(left)}`,
+      warningOf(overview, 'Not valid', 'Expires soon')),
     fields(certificates.slice(0, MAX_CERTIFICATES).map(c => [c.label, dateTime(c.expires)])), more > 0 && note(`and ${count(more, 'more certificate')}`));
 }
 
@@ -115,14 +119,14 @@ const replicaBadge = ({ role, inSync, notReady }) => {
 const copyFields = ({ remote, status, lagSeconds }) => fields([
   [`Group ${remote.name}`, badge(status === 'Normal' ? 'good' : 'warn', `${status}, ${lagSeconds.toFixed(1)} s behind`)]]);
 
-/** @param {Status} status */
-function replicationCard({ nativeHA, instances }) {
+/** @param {Overview} overview @param {Status} status */
+function replicationCard(overview, { nativeHA, instances }) {
   if (nativeHA) {
     const own = nativeHA.instances.find(i => i.name === nativeHA.instance);
     return card('Replication', headline(`${own?.role ?? 'Unknown'} instance ${nativeHA.instance}`),
       fields(nativeHA.instances.map(i => [i.name, replicaBadge(i)])), nativeHA.groups ? copyFields(nativeHA.groups) : false);
   }
   if (!instances) return card('Replication', headline('Not replicated'), note('This queue manager runs as a single instance.'));
-  return card('Replication', headline('Multi-instance', !instances.some(i => i.mode === 'Standby') && badge('warn', 'No standby')),
+  return card('Replication', headline('Multi-instance', warningOf(overview, 'No standby', 'Standby not ready')),
     fields(instances.map(i => [i.mode, i.host])));
 }
