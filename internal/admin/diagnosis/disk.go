@@ -25,6 +25,7 @@ func OfDisk(manager string, st store.Stats, putRefused bool, fileSystem vfs.Spac
 		f.Cause = fmt.Sprintf("about %d MB are left for puts%s", st.SpaceForPuts/megabyte, remedy)
 	case fileSystem.Free < fileSystem.Total/100*lowDiskPercent:
 		f.Cause = fmt.Sprintf("less than %d%% of the file system is free (%d MB)%s", lowDiskPercent, fileSystem.Free/megabyte, remedy)
+		return []Finding{f} // that may still be plenty, so not every start and status warns of it
 	default:
 		return nil
 	}
