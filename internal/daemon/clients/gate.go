@@ -58,7 +58,7 @@ func (g portGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAtt
 	sc, _ := c.qm.ServerConn(a.Channel)
 	if err := checkTLS(c.keys, &sc, secure); err != nil {
 		c.sslEvent(&sc, ports.HostOf(a.Addr), err)
-		return auth.Identity{}, refusalOf(err, mqi.MQRC_NOT_AUTHORIZED)
+		return auth.Identity{}, refusalOf(err, mqi.MQRC_SSL_INITIALIZATION_ERROR)
 	}
 	err := cmp.Or(c.refuseExit(a.Channel), c.refuseEarly(a.Channel))
 	if a.Given && secure == nil && !c.plainPasswords(nc.RemoteAddr()) {
