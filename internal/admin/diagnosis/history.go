@@ -55,7 +55,7 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 	return list
 }
 
-func isMQTTLogin(m *qmgr.Manager, t discard.Tally) bool {
+func hasClientID(m *qmgr.Manager, t discard.Tally) bool {
 	if t.Call != "MQCONN" {
 		return false
 	}
@@ -64,16 +64,16 @@ func isMQTTLogin(m *qmgr.Manager, t discard.Tally) bool {
 		return false
 	}
 	d := channel.Def()
-	return d != nil && d.Get("CHLTYPE") == "MQTT"
+	return d != nil && (d.Get("CHLTYPE") == "AMQP" || d.Get("CHLTYPE") == "MQTT")
 }
 
-// byCause joins the tallies of MQTT logins that differ only in their application, because a client may have a new id for each
-// connection. The latest tally comes first, in the argument and in the result.
+// byCause joins the tallies of AMQP and MQTT logins that differ only in their application, because a client may have a new id for
+// each connection. The latest tally comes first, in the argument and in the result.
 func byCause(m *qmgr.Manager, all []discard.Tally) (joined []discard.Tally) {
 	index, applications := map[discard.Tally]int{}, map[int][]string{}
 	for _, t := range all {
 		cause := discard.Tally{Decision: t.Decision, Detail: t.Detail}
-		if isMQTTLogin(m, t) {
+		if hasClientID(m, t) {
 			cause.Application = ""
 		}
 		i, known := index[cause]

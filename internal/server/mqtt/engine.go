@@ -58,7 +58,7 @@ func New(o portchannel.Options) *Engine {
 		conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
-		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", NamesRefused: true}, o)
+		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT"}, o)
 	return e
 }
 

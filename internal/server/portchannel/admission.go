@@ -52,11 +52,8 @@ func (s *Socket) count(r Refusal) {
 	if r.Reason == 0 {
 		return
 	}
-	code, application := int32(r.Reason), "a client"
-	if s.set.protocol.NamesRefused {
-		application = s.ClientID
-	}
-	d := discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: s.Channel.Name, Application: application}
+	code := int32(r.Reason)
+	d := discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: s.Channel.Name, Application: s.ClientID}
 	s.set.qm.Discards().Refused(d, r.Error())
 }
 

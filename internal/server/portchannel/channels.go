@@ -35,8 +35,6 @@ type Protocol struct {
 	Type    string // CHLTYPE
 	Service string // that scripts for IBM MQ start first; STOP SERVICE stops the channels
 	Goodbye string // what a client that vanishes has omitted, for the log
-	// NamesRefused says that qmgrd top shows the id of a refused client.
-	NamesRefused bool
 	// Hosted says that the executor keeps the state of Service. While that runs without a program, a new channel starts at once.
 	Hosted bool
 

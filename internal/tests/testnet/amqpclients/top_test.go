@@ -1,9 +1,12 @@
 package amqpclients_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/Azure/go-amqp"
 )
 
 func TestAPublicationIsNotReportedAsAMissingQueue(t *testing.T) {
@@ -16,6 +19,20 @@ func TestAPublicationIsNotReportedAsAMissingQueue(t *testing.T) {
 	wantError(t, err, "2085")
 	s.WaitTop("2085", "ABSENT")
 	if top := string(s.Request(http.MethodGet, "/qmgrd/top")); strings.Contains(top, "QLOCAL('prices/apples')") {
+		t.Error(top)
+	}
+}
+
+func TestTopHasOneFindingForEachCauseOfRefusedLogins(t *testing.T) {
+	s := newServer(t)
+	for _, attributes := range []string{"MCAUSER(' ')", "MCAUSER('app') MAXINST(0)"} {
+		s.MQSC("ALTER CHANNEL(AMQP) CHLTYPE(AMQP) %s", attributes)
+		for i := range 6 {
+			_, err := s.tryDial(&amqp.ConnOptions{ContainerID: fmt.Sprint("random", i)})
+			wantError(t, err, "amqp:")
+		}
+	}
+	if top := string(s.Request(http.MethodGet, "/qmgrd/top")); strings.Count(top, "Refused with") != 2 || strings.Count(top, "count 6,") != 2 {
 		t.Error(top)
 	}
 }
