@@ -131,17 +131,28 @@ func (c *conn) readOpen() (*codec.Open, error) {
 		return nil, err
 	case !ok || f.Type != codec.FrameAMQP:
 		return nil, codec.Errorf(codec.IllegalState, "the first frame must be open")
-	case len(open.ContainerID) > mqi.MQ_AMQP_CLIENT_ID_LENGTH || strings.ContainsFunc(open.ContainerID, func(r rune) bool { return r < ' ' }):
-		return nil, codec.Errorf(codec.InvalidField, "a container id can have %d bytes, and no control characters", mqi.MQ_AMQP_CLIENT_ID_LENGTH)
-	case open.MaxFrameSize < codec.MinFrameSize:
-		return nil, codec.Errorf(codec.InvalidField, "max-frame-size must be at least %d", codec.MinFrameSize)
-	case open.IdleTimeout != 0 && time.Duration(open.IdleTimeout)*time.Millisecond < minPeerIdleTimeout:
-		return nil, codec.Errorf(codec.InvalidField, "idle-time-out must be at least %v", minPeerIdleTimeout)
+	}
+	if report := checkOpen(open); report != nil {
+		c.Refuse(portchannel.Refusal{ID: "AMQ9504E", Reason: mqi.MQRC_CLIENT_CONN_ERROR, Err: report})
+		return nil, portchannel.Quiet(report)
 	}
 	c.ClientID, c.frameSize, c.maxChannel = open.ContainerID, int(min(open.MaxFrameSize, maxFrameSize)), open.ChannelMax
 	c.sole = slices.Contains(open.Desired, soleConnection)
 	c.reportsSeen = open.Properties.Lookup("product").Text() == "QpidJMS"
 	return open, nil
+}
+
+func checkOpen(open *codec.Open) *codec.Error {
+	isControl := func(r rune) bool { return r < ' ' }
+	switch {
+	case len(open.ContainerID) > mqi.MQ_AMQP_CLIENT_ID_LENGTH || strings.ContainsFunc(open.ContainerID, isControl):
+		return codec.Errorf(codec.InvalidField, "a container id can have %d bytes, and no control characters", mqi.MQ_AMQP_CLIENT_ID_LENGTH)
+	case open.MaxFrameSize < codec.MinFrameSize:
+		return codec.Errorf(codec.InvalidField, "max-frame-size must be at least %d", codec.MinFrameSize)
+	case open.IdleTimeout != 0 && time.Duration(open.IdleTimeout)*time.Millisecond < minPeerIdleTimeout:
+		return codec.Errorf(codec.InvalidField, "idle-time-out must be at least %v", minPeerIdleTimeout)
+	}
+	return nil
 }
 
 func (c *conn) sendOpen(refused bool) {
@@ -174,7 +185,7 @@ func (c *conn) identify(credentials access.Credentials) error {
 func (c *conn) enter() error {
 	release, err := c.e.claimClientID(c.ClientID, c.User.User, c.sole)
 	if err != nil {
-		c.Refuse(portchannel.Refusal{ID: "AMQ5540E", Reason: mqi.MQRC_CHANNEL_NOT_AVAILABLE, Err: err})
+		c.Refuse(portchannel.Refusal{ID: "AMQ5540E", Reason: mqi.MQRC_CONN_ID_IN_USE, Err: err})
 		report := codec.Errorf(codec.ResourceLocked, "%v", err)
 		if c.sole {
 			report.Condition, report.Field = codec.InvalidField, "container-id"

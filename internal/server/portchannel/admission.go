@@ -29,7 +29,7 @@ type Gate interface {
 // Refusal is a reason to refuse a client.
 type Refusal struct {
 	ID     string // of its log entry
-	Reason mqi.RC // under which qmgrd top reports it, or 0
+	Reason mqi.RC // under which qmgrd top reports it
 	Err    error
 }
 
@@ -49,9 +49,6 @@ func (s *Socket) RefuseID(r Refusal) {
 }
 
 func (s *Socket) count(r Refusal) {
-	if r.Reason == 0 {
-		return
-	}
 	code := int32(r.Reason)
 	d := discard.Decision{Reason: discard.OfCode(code), Code: code, Call: "MQCONN", Object: s.Channel.Name, Application: s.ClientID}
 	s.set.qm.Discards().Refused(d, r.Error())

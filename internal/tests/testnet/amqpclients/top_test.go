@@ -32,7 +32,8 @@ func TestTopHasOneFindingForEachCauseOfRefusedLogins(t *testing.T) {
 			wantError(t, err, "amqp:")
 		}
 	}
-	if top := string(s.Request(http.MethodGet, "/qmgrd/top")); strings.Count(top, "Refused with") != 2 || strings.Count(top, "count 6,") != 2 {
+	top := string(s.Request(http.MethodGet, "/qmgrd/top"))
+	if strings.Count(top, "Refused with") != 2 || strings.Count(top, "count 6,") != 2 {
 		t.Error(top)
 	}
 }

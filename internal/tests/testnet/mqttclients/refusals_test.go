@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,8 +34,9 @@ type refusalCause struct {
 	ini        string
 	attributes string // of the channel
 	mqsc       string
-	passwords  bool   // CONNAUTH requires them
-	earlier    *hello // a client that is connected already
+	passwords  bool          // CONNAUTH requires them
+	earlier    *hello        // a client that is connected already
+	prepare    func(*server) // runs before mqsc
 	client     hello
 }
 
@@ -66,9 +68,19 @@ REFRESH SECURITY TYPE(CONNAUTH)`},
 	{name: "PROTOCOL", only: "MQTT", attributes: "PROTOCOL(MQTTV3)"},
 	{name: "asserted administrator", only: "MQTT", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "mqm"},
 		mqsc: "SET CHLAUTH(CH) TYPE(BLOCKUSER) USERLIST('nobody')"},
+	{name: "lost SUB", only: "MQTT", prepare: leaveSession, client: hello{durable: true},
+		mqsc: "SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(SUB)"},
+	{name: "queue of the session in use", only: "MQTT", client: hello{durable: true}, prepare: func(s *server) {
+		leaveSession(s)
+		_, err := s.Connect().Open(s.t.Context(), s.Attr("DISPLAY SUB('c:t') DEST", "DEST"), mq.Input)
+		must(s.t, err)
+	}},
 	{name: "forbidden will", only: "MQTT", client: hello{will: &message{topic: "t"}},
 		mqsc: "SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB)"},
 }
+
+// leaveSession returns once the queue manager has closed the session's queue.
+func leaveSession(s *server) { s.resume("c").subscribe(1, "t").disconnect() }
 
 // loginProtocols connect a client, which stays until the test ends.
 var loginProtocols = []struct {
@@ -166,6 +178,9 @@ SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('%[1]s') AUTHADD
 	if strings.Contains(c.attributes, "SSLCIPH") {
 		s.UseCertificate("one")
 	}
+	if c.prepare != nil {
+		c.prepare(s)
+	}
 	if c.passwords {
 		s.requirePasswords(auth.CheckAll, "device", "other")
 	}
@@ -177,6 +192,7 @@ SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('%[1]s') AUTHADD
 var (
 	portNumber   = regexp.MustCompile(`(127\.0\.0\.1)(:\d+|\(\d+\))`)
 	reasonName   = regexp.MustCompile(`MQRC_\w+`)
+	inboxName    = regexp.MustCompile(`(SYSTEM\.MQTT\.SESSION\.)\w+`)
 	assertedUser = regexp.MustCompile(` \(asserted user "[^"]*"\)`) // an MQ client asserts the user of its process
 	ageAndRemedy = regexp.MustCompile(`, last \S+ ago|; [^;()]*$`)
 )
@@ -213,6 +229,9 @@ func (s *server) refusalOf(entries int, login func() error) string {
 			findings = append(findings, fmt.Sprintf("top: %s: %s", f.Name, ageAndRemedy.ReplaceAllString(f.Cause, "")))
 		}
 	}
-	lines := []string{"reply: " + err.Error(), strings.Join(logged, "\n"), cmp.Or(strings.Join(findings, "\n"), "top: nothing")}
-	return portNumber.ReplaceAllString(strings.Join(lines, "\n"), "$1")
+	if findings == nil {
+		s.t.Error("qmgrd top omits the refusal")
+	}
+	lines := slices.Concat([]string{"reply: " + err.Error()}, logged, findings)
+	return inboxName.ReplaceAllString(portNumber.ReplaceAllString(strings.Join(lines, "\n"), "$1"), "$1*")
 }
