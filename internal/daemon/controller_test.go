@@ -2,12 +2,14 @@ package daemon
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/controller"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -33,6 +35,9 @@ func TestQueueManagerRunsAndWarnsWithoutItsController(t *testing.T) {
 	status, err := qmdir.StatusOf(t.Context(), data, "QM1")
 	if err != nil || !strings.Contains(strings.Join(status.Warnings, "\n"), warning) {
 		t.Errorf("warnings %q, error %v", status.Warnings, err)
+	}
+	if findings := fmt.Sprint(d.findings(true)); !strings.Contains(findings, diagnosis.NoController+" the process "+warning) {
+		t.Errorf("findings %s", findings)
 	}
 	stops <- StopRequest{Mode: store.Quiesce, Why: "test"}
 	if err := <-done; err != nil {

@@ -32,6 +32,7 @@ func TestOperatorResolvesDoubtAfterRestart(t *testing.T) {
 			p.a.Put("R", "three")
 			p.a.Restart()
 			p.a.WaitFor("DISPLAY CHSTATUS(A.B) SAVED ALL", "INDOUBT(YES)", "CURMSGS(2)", "CURSEQNO(2)", "LSTSEQNO(0)")
+			p.a.WaitTop("channel A.B Batch in doubt B has not confirmed it")
 			refused(t, p.a, "DELETE CHANNEL(A.B)", "AMQ9507")
 			refused(t, p.a, "CLEAR QLOCAL(B)", "AMQ81")
 			p.a.MQSC("%s", resolve)
