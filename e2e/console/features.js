@@ -45,7 +45,7 @@ async function enter(text = '') {
 test('a link survives the login', () => see(page, 'main', 'No message flows'));
 
 test('the support file is downloaded', async () => {
-  await page.keyboard.press('1');
+  await page.keyboard.press('0');
   await page.getByRole('button', { name: 'Support file' }).click();
   const download = page.waitForEvent('download');
   await page.getByRole('button', { name: 'Download' }).click();
