@@ -13,8 +13,9 @@ import (
 func crowded(findingWords int) *api.Top {
 	finding := diagnosis.Finding{Problem: "Retrying", Cause: strings.Repeat("unreachable ", findingWords)}
 	return &api.Top{Findings: slices.Repeat([]diagnosis.Finding{finding}, 8),
-		Channels: []api.TopChannel{{Name: "AMQP.A", Status: "RUNNING"}, {Name: "AMQP.B", Status: "RUNNING"}, {Name: "TO.HUB", Status: "RETRYING"}},
-		Members:  []api.TopMember{{Member: "QM2", Etcd: 1}}, ByTopic: []api.TopTopic{{Topic: "a"}, {Topic: "b"}},
+		Channels: []api.TopChannel{{Name: "AMQP.A", Status: "RUNNING"}, {Name: "AMQP.B", Status: "RUNNING"},
+			{Name: "TO.HUB", Status: "RETRYING"}},
+		Members: []api.TopMember{{Member: "QM2", Etcd: 1}}, ByTopic: []api.TopTopic{{Topic: "a"}, {Topic: "b"}},
 		Queues: []api.TopQueue{
 			{Name: "SYSTEM.RETAINED.PUB.QUEUE", Depth: 700, Max: 1e9}, {Name: "SYSTEM.DURABLE.SUBSCRIBER.QUEUE", Depth: 50, Max: 1e9},
 			{Name: "SYSTEM.MQTT.SESSION.B3AF37300C8F056", Depth: 900, Max: 1e5, Owner: "MQTT client boiler"},
@@ -26,7 +27,8 @@ func crowded(findingWords int) *api.Top {
 func TestACrowdedSmallScreenKeepsFiveQueuesOfApplications(t *testing.T) {
 	for words := 1; words < 100; words += 3 {
 		screen := screenText(fedView(crowded(words)), 80, 24)
-		for _, want := range []string{"Retrying", "\nTO.HUB ", "OUT\nORDERS ", "8F056 MQTT client boiler ", "S.EAST ", "S.WEST ", "\nHUB "} {
+		for _, want := range []string{"Retrying", "\nTO.HUB ", "OUT\nORDERS ", "8F056 MQTT client boiler ",
+			"S.EAST ", "S.WEST ", "\nHUB "} {
 			if !strings.Contains(screen, want) {
 				t.Fatalf("no %q in\n%s", want, screen)
 			}
@@ -39,7 +41,8 @@ func TestIdleChannelsShareALineUnlessTheyAreAskedFor(t *testing.T) {
 	if screen := screenText(v, 80, 24); !strings.Contains(screen, "\n2 running and idle: AMQP.A, AMQP.B") {
 		t.Error(screen)
 	}
-	if text := strings.Join(v.Text(100), "\n"); !strings.Contains(text, "\nAMQP.B ") || !strings.Contains(text, " 0  MQTT client boiler\n") {
+	text := strings.Join(v.Text(100), "\n")
+	if !strings.Contains(text, "\nAMQP.B ") || !strings.Contains(text, " 0  MQTT client boiler\n") {
 		t.Error(text)
 	}
 	for filter, want := range map[string]string{"amqp": "\nAMQP.B ", "boiler": "8F056"} {

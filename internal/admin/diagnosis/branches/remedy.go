@@ -40,7 +40,8 @@ type planner struct {
 
 func (p *planner) where(pattern string) string {
 	if p.match != "" {
-		return fmt.Sprintf("the branches of '%s#' on %s that match '%s'", shorten(p.branch.Prefix(), 200), p.m.Name(), shorten(p.match, 200))
+		return fmt.Sprintf("the branches of '%s#' on %s that match '%s'",
+			shorten(p.branch.Prefix(), 200), p.m.Name(), shorten(p.match, 200))
 	}
 	return fmt.Sprintf("'%s' on %s", shorten(pattern, 200), p.m.Name())
 }
