@@ -103,6 +103,9 @@ func GroupMembers(dataDir string) (members []node.Config) {
 
 // LoadMember reads the configuration of a member.
 func LoadMember(dataDir, qm string) (node.Config, error) {
+	if err := paths.ValidName(qm); err != nil {
+		return node.Config{}, err
+	}
 	c, err := node.Load(GroupDir(dataDir, qm))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s has no queue manager %s that is in a queue-sharing group", dataDir, qm)
