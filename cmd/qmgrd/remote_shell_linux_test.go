@@ -202,3 +202,20 @@ func filesWith(t *testing.T, text string, dirs ...string) (names []string) {
 	}
 	return names
 }
+
+func TestClientShellPointsToContexts(t *testing.T) {
+	testtier.Long(t)
+	r, port := newRemoteRig(t), freePort(t)
+	r.mqsc("DEFINE CHANNEL(ADMIN) CHLTYPE(SVRCONN)\nALTER QMGR CHLAUTH(DISABLED)\n" +
+		"DEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(" + port + ")\nSTART LISTENER(L)")
+	testnet.Eventually(t, "the listener", func() bool { return strings.Contains(r.run("runmqsc QM1", "DISPLAY LSSTATUS(L)\n").stdout, "RUNNING") })
+	r.env = []string{"MQSERVER=ADMIN/TCP/127.0.0.1(" + port + ")"}
+	shell := r.onTerminal("runmqsc -c -u ops --table QM1")
+	shell.expect("", "password: ")
+	shell.expect(remotePassword+"\r", beginsLine)
+	for _, line := range []string{"DISPLAY QMGR DEADQ", `\dq`, `\tree`, `\explain Q`, `\network`} {
+		if got := shell.enter(line); !strings.Contains(got, "runmqsc @NAME") {
+			t.Errorf("%s: %q", line, got)
+		}
+	}
+}

@@ -27,6 +27,7 @@ type remoteRig struct {
 	data, home string
 	https      string
 	link       *testnet.Link
+	env        []string // added to that of each command
 }
 
 func newRemoteRig(t testing.TB) *remoteRig {
@@ -63,7 +64,8 @@ func (r *remoteRig) command(line string) *exec.Cmd {
 		data = filepath.Join(r.home, "no-data")
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, words[0]), words[1:]...)
-	cmd.Dir, cmd.Env = r.home, []string{"HOME=" + r.home, "QMGRD_DATA=" + data, "QMGRD_LOOPBACK_ONLY=1", "TERM=xterm", "PATH=" + os.Getenv("PATH")}
+	cmd.Dir = r.home
+	cmd.Env = append([]string{"HOME=" + r.home, "QMGRD_DATA=" + data, "QMGRD_LOOPBACK_ONLY=1", "TERM=xterm"}, r.env...)
 	return cmd
 }
 
@@ -293,5 +295,20 @@ func TestLocalCommandsRefuseAContext(t *testing.T) {
 	}
 	if r.link.Bytes() != before {
 		t.Error("a command has contacted the server")
+	}
+}
+
+func TestClientCertificateNamesTheUserOfAContext(t *testing.T) {
+	testtier.Long(t)
+	r, ca := newRemoteRig(t), authtest.NewCA(t)
+	ca.Install(filepath.Join(r.data, "QM1"), "QM1")
+	r.mqsc("REFRESH SECURITY TYPE(SSL)")
+	r.write("ca.pem", ca.PEM())
+	for user, code := range map[string]int{"ops": 0, "monitor": 10, "unknown": 20} {
+		r.write(user+".pem", ca.Issue(user, nil).PEM)
+		r.must(fmt.Sprintf("qmgrd context add as-%s --url %s --tls-ca ca.pem --tls-cert %[1]s.pem", user, r.https), "")
+		if got := r.run("runmqsc @as-"+user, "DEFINE QLOCAL(Q) REPLACE\n"); got.code != code || code > 0 != strings.Contains(got.stdout, "AMQ8135E") {
+			t.Errorf("%s: %v", user, got)
+		}
 	}
 }

@@ -41,6 +41,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		Short: "a queue manager for unchanged MQ programs and MQSC scripts",
 		Long: "qmgrd runs queue managers for unchanged MQ client applications and MQSC scripts.\n" +
 			"The manual is built in: qmgrd help index lists its pages, and qmgrd help WORD searches it.\n" +
+			"Many commands take @NAME for the queue manager, to reach another machine: see qmgrd context --help.\n" +
 			"Exit codes: 0 success, 10 the queue manager rejected a request, 20 the command could not run.",
 		Example: cli.Examples(
 			"qmgrd start QM1 --create --detach",

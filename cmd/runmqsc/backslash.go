@@ -78,6 +78,7 @@ func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (
 	if !s.f.view.on {
 		return s.door.script(ctx, in, s.out, o, s.f.wait)
 	}
+	s.hintTables()
 	tables := &tableWriter{view: &s.f.view, out: s.out, width: s.width()}
 	o.JSON = true
 	res, err := s.door.script(ctx, in, tables, o, s.f.wait)

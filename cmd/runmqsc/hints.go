@@ -63,6 +63,14 @@ func (s *session) hintListener(ctx context.Context, command string) {
 	}
 }
 
+// hintTables says once, at a terminal, why replies through a channel or a gateway are not tables.
+func (s *session) hintTables() {
+	if _, err := s.direct("table"); err != nil && !s.tablesHint && !s.f.verify && s.screen() != nil {
+		s.tablesHint = true
+		fmt.Fprint(s.err, textwrap.Each("runmqsc: "+err.Error(), s.width()))
+	}
+}
+
 // asTopicPattern replaces each level that has an asterisk with a wildcard.
 func asTopicPattern(topic string) string {
 	levels := strings.Split(topic, "/")

@@ -53,6 +53,7 @@ type session struct {
 	unread      string // a line that was entered at the pager's prompt
 	incomplete  bool   // an included file was interrupted
 	noPager     bool
+	tablesHint  bool // it has been shown
 	unanswered  bool // the last command got no reply
 }
 

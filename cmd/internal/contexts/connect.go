@@ -37,6 +37,9 @@ func (c *Context) LogIn(ctx context.Context, client *adminsock.Client) (err erro
 func (c *Context) Password() (string, error) {
 	if c.PasswordFile != "" {
 		secret, err := password.ReadFile(c.PasswordFile, nil)
+		if err == nil && secret == "" {
+			err = fmt.Errorf("--password-file %s: the first line is empty", c.PasswordFile)
+		}
 		if err != nil {
 			return "", fmt.Errorf("context %s: %v", c.Name, err)
 		}

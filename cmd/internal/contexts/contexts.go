@@ -136,6 +136,8 @@ func parse(data []byte) (*Context, error) {
 	err = in.Decode(&c)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), err)
+	} else if err == io.EOF {
+		return nil, errors.New("the file is empty")
 	} else if err != nil {
 		return nil, fmt.Errorf("not a context: %w", err)
 	}

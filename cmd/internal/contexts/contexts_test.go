@@ -37,7 +37,7 @@ const sample = `{
 
 func TestFaultsOfAFileAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "not a context",
+		"": "the file is empty",
 		strings.Replace(sample, `"QM1",`, `"QM1"`, 1):                        "line 4",
 		strings.Replace(sample, `"user"`, `"password"`, 1):                   `unknown field "password"`,
 		strings.Replace(sample, `"ops"`, `""`, 1):                            "needs --user or --tls-cert",

@@ -108,6 +108,8 @@ func (l *link) failure(ctx context.Context, cause error, outcome string) error {
 		cause = errors.New("no reply arrived in time")
 	} else if ClosedByPeer(cause) {
 		cause = errors.New("the other end closed it")
+	} else if op, ok := errors.AsType[*net.OpError](cause); ok && op.Op == "remote error" && outcome == "" { // a TLS alert
+		cause = fmt.Errorf("%w (check that this is the HTTPS port and not a listener, and that it trusts any client certificate)", cause)
 	}
 	return &LinkError{Server: l.Server, Cause: cause, Outcome: outcome}
 }
@@ -175,7 +177,10 @@ func (c *Client) doHTTPS(ctx context.Context, r Request) (*http.Response, error)
 	}
 	resp.Body.Close()
 	rejected := Refusal{Status: resp.StatusCode,
-		Message: fmt.Sprintf("%s refused the login of user %s: the user name or password is wrong", c.link.describe(), c.User)}
+		Message: fmt.Sprintf("%s refused the login of user %q: the user name or password is wrong", c.link.describe(), c.User)}
+	if c.Password != strings.TrimSpace(c.Password) {
+		rejected.Message += "; the password that was sent begins or ends with white space"
+	}
 	c.link.rejected.Store(&rejected)
 	return nil, new(rejected)
 }
