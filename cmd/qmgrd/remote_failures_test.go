@@ -62,7 +62,8 @@ func TestUnverifiedServerGetsNoCredentials(t *testing.T) {
 		"name":        {good, greetsAs("QM1"), "--tls-ca ca.pem --tls-name other", "certificate is valid for localhost, not other"},
 		"pinned-name": {good, greetsAs("QM1"), pin(good) + " --tls-name other", "certificate is valid for localhost, not other"},
 		"qmgr":        {good, greetsAs("QM2"), "--tls-ca ca.pem", `it is queue manager "QM2", not QM1`},
-		"redirect":    {good, http.RedirectHandler(elsewhere+"/moved", http.StatusTemporaryRedirect).ServeHTTP, "--tls-ca ca.pem", "it redirects to"},
+		"redirect":    {good, http.RedirectHandler(elsewhere+"/moved", http.StatusTemporaryRedirect).ServeHTTP,
+			"--tls-ca ca.pem", "it redirects to"},
 	} {
 		url, others := standInServer(t, c.cert, c.handler)
 		r.must(fmt.Sprintf("qmgrd context add %s --url %s --qmgr QM1 --user ops --password-file password %s", name, url, c.trust), "")
@@ -155,7 +156,8 @@ func TestBrokenLinkEndsAWaitingCommand(t *testing.T) {
 		fmt.Fprint(input, c.input)
 		testnet.Eventually(t, c.line, func() bool { return strings.Contains(running.stdout.String()+running.stderr.String(), c.begun) })
 		r.link.Drop()
-		if got := running.wait(); got.code < 10 || !strings.Contains(got.stderr, "the connection to @ops") || !strings.Contains(got.stderr, c.outcome) {
+		got := running.wait()
+		if got.code < 10 || !strings.Contains(got.stderr, "the connection to @ops") || !strings.Contains(got.stderr, c.outcome) {
 			t.Errorf("%s: %v", c.line, got)
 		}
 	}

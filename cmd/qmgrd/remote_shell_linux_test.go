@@ -208,7 +208,9 @@ func TestClientShellPointsToContexts(t *testing.T) {
 	r, port := newRemoteRig(t), freePort(t)
 	r.mqsc("DEFINE CHANNEL(ADMIN) CHLTYPE(SVRCONN)\nALTER QMGR CHLAUTH(DISABLED)\n" +
 		"DEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(" + port + ")\nSTART LISTENER(L)")
-	testnet.Eventually(t, "the listener", func() bool { return strings.Contains(r.run("runmqsc QM1", "DISPLAY LSSTATUS(L)\n").stdout, "RUNNING") })
+	testnet.Eventually(t, "the listener", func() bool {
+		return strings.Contains(r.run("runmqsc QM1", "DISPLAY LSSTATUS(L)\n").stdout, "RUNNING")
+	})
 	r.env = []string{"MQSERVER=ADMIN/TCP/127.0.0.1(" + port + ")"}
 	shell := r.onTerminal("runmqsc -c -u ops --table QM1")
 	shell.expect("", "password: ")

@@ -307,7 +307,8 @@ func TestClientCertificateNamesTheUserOfAContext(t *testing.T) {
 	for user, code := range map[string]int{"ops": 0, "monitor": 10, "unknown": 20} {
 		r.write(user+".pem", ca.Issue(user, nil).PEM)
 		r.must(fmt.Sprintf("qmgrd context add as-%s --url %s --tls-ca ca.pem --tls-cert %[1]s.pem", user, r.https), "")
-		if got := r.run("runmqsc @as-"+user, "DEFINE QLOCAL(Q) REPLACE\n"); got.code != code || code > 0 != strings.Contains(got.stdout, "AMQ8135E") {
+		got := r.run("runmqsc @as-"+user, "DEFINE QLOCAL(Q) REPLACE\n")
+		if got.code != code || (code > 0) != strings.Contains(got.stdout, "AMQ8135E") {
 			t.Errorf("%s: %v", user, got)
 		}
 	}
