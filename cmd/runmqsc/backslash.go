@@ -32,11 +32,13 @@ const shellHelp = `\dq[+] [NAME]              list the queues with their depth; 
 \filter [ATTRIBUTE OP VAL] add a filter to tables, or remove all filters
 \system on|off             show or hide SYSTEM objects in tables
 \pager on|off              pause long replies after each screen
+\timing [on|off]           show how long each command takes
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
 \tree [TOPIC]              show the largest branches, and what keeps them
 \explain QUEUE|--topic STR show what a put would do, as qmgrd explain does
 \network [SECONDS]         draw the other queue managers, with their problems
 \connect QM                switch to another local queue manager, or to @CONTEXT
+\e [FILE]                  edit the last command, or a script, and run it
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
 \q                         quit
@@ -58,7 +60,7 @@ func shellCompletion(text string) mqsc.Completion {
 		}
 	case name == "tree":
 		return mqsc.Completion{Prefix: strings.TrimPrefix(prefix, "'"), Names: treeArgument}
-	case name == "table", name == "system", name == "pager":
+	case name == "table", name == "system", name == "pager", name == "timing":
 		words = []string{"on", "off"}
 	case name == "sort", name == "filter":
 		prefix = strings.TrimPrefix(prefix, "-")
@@ -124,6 +126,9 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "table" && (isSwitch || arg == ""):
 		v.on = arg == "on" || arg == "" && !v.on
 		fmt.Fprintln(s.out, map[bool]string{true: "Tables are on.", false: "Tables are off."}[v.on])
+	case name == "timing" && (isSwitch || arg == ""):
+		s.timing = arg == "on" || arg == "" && !s.timing
+		fmt.Fprintln(s.out, map[bool]string{true: "Timing is on.", false: "Timing is off."}[s.timing])
 	case name == "pager" && isSwitch:
 		s.noPager = arg == "off"
 	case name == "system" && isSwitch:
@@ -137,13 +142,13 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 		err = v.addFilter(arg)
 		v.on = v.on || err == nil
 	case listings[strings.TrimSuffix(name, "+")].object != "":
-		s.paged(tt, func() { err = s.list(ctx, name, arg) })
+		s.query(tt, func() { err = s.list(ctx, name, arg) })
 	case name == "tree":
-		s.paged(tt, func() { err = s.tree(ctx, arg) })
+		s.query(tt, func() { err = s.tree(ctx, arg) })
 	case name == "explain":
-		s.paged(tt, func() { err = s.explain(ctx, arg) })
+		s.query(tt, func() { err = s.explain(ctx, arg) })
 	case name == "network":
-		s.paged(tt, func() { err = s.network(ctx, arg) })
+		s.query(tt, func() { err = s.network(ctx, arg) })
 	case name == "connect":
 		err = s.connect(ctx, arg)
 		if err != nil && tt.InScript() { // the commands that follow are meant for the other queue manager
@@ -152,7 +157,9 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "watch":
 		err = s.watch(ctx, arg)
 	case name == "i" && arg != "":
-		total, err = s.include(ctx, tt, expandPath(arg), total)
+		s.timed(func() { total, err = s.include(ctx, tt, expandPath(arg), total) })
+	case name == "e":
+		total, err = s.edit(ctx, tt, arg, total)
 	default:
 		err = fmt.Errorf(`\%s is not valid; \? lists the shell's commands`, line)
 	}

@@ -36,7 +36,7 @@ func (c *completer) complete(earlier string, line []rune, pos int) ([][]rune, in
 	before, after := string(line[:pos]), string(line[pos:])
 	got := completion(earlier + before)
 	if command, ok := strings.CutPrefix(strings.TrimLeft(before, " \t"), `\`); ok && earlier == "" {
-		if name, ok := strings.CutPrefix(command, "i "); ok {
+		if verb, name, ok := strings.Cut(command, " "); ok && (verb == "i" || verb == "e") {
 			return completePath(strings.TrimLeft(name, " "))
 		}
 		got = shellCompletion(command)

@@ -83,20 +83,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			s.echo(fmt.Sprintf("%6d : %s\n", total.Commands+1, text))
 			total.Ended = true
 		default:
-			failed, last := total.Failed, ended[len(ended)-1].Text
-			send := func() { total = s.typed(ctx, tt, lines, total) }
-			if len(ended) == 1 && isDisplay(last) {
-				s.paged(tt, send)
-			} else {
-				send()
-			}
-			if total.Failed > failed && len(ended) == 1 && !s.unanswered {
-				s.hintName(last)
-				s.hintListener(ctx, last)
-			}
-			if isDisplay(last) {
-				s.lastDisplay = last
-			}
+			total = s.runCommands(ctx, tt, lines, ended, total)
 		}
 		lines, ended = nil, nil
 	}
@@ -105,6 +92,26 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 		return mqsc.Result{Failed: 1}.ExitCode()
 	}
 	return total.ExitCode()
+}
+
+// runCommands runs the commands that have ended on some lines, with the pager and the hints.
+func (s *session) runCommands(ctx context.Context, tt lineReader, lines []string, ended []*mqsc.Source, total mqsc.Result) mqsc.Result {
+	s.keepForEditor(lines, ended)
+	failed, last := total.Failed, ended[len(ended)-1].Text
+	send := func() { total = s.typed(ctx, tt, lines, total) }
+	if len(ended) == 1 && isDisplay(last) {
+		s.query(tt, send)
+	} else {
+		s.timed(send)
+	}
+	if total.Failed > failed && len(ended) == 1 && !s.unanswered {
+		s.hintName(last)
+		s.hintListener(ctx, last)
+	}
+	if isDisplay(last) {
+		s.lastDisplay = last
+	}
+	return total
 }
 
 // typed sends the lines of a complete command.
@@ -149,17 +156,26 @@ func (s *session) echo(line string) {
 
 // remember adds input to the history as one entry, unless it holds a secret.
 func remember(tt lineReader, lines []string, commands []*mqsc.Source) {
-	entry := lines[0]
-	if len(lines) > 1 {
-		var texts []string
-		for _, c := range commands {
-			texts = append(texts, c.Text)
-		}
-		entry = strings.Join(texts, "; ")
-	}
-	if strings.TrimSpace(entry) != "" && !mqsc.MentionsPassword(entry) && !mqsc.MentionsPassword(strings.Join(lines, "\n")) {
+	entry := historyEntry(lines, commands)
+	if strings.TrimSpace(entry) != "" && !holdsPassword(lines, commands) {
 		tt.Remember(entry)
 	}
+}
+
+func historyEntry(lines []string, commands []*mqsc.Source) string {
+	if len(lines) == 1 {
+		return lines[0]
+	}
+	var texts []string
+	for _, c := range commands {
+		texts = append(texts, c.Text)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// holdsPassword also finds a keyword that is split between lines.
+func holdsPassword(lines []string, commands []*mqsc.Source) bool {
+	return mqsc.MentionsPassword(historyEntry(lines, commands)) || mqsc.MentionsPassword(strings.Join(lines, "\n"))
 }
 
 // prompt gives the prompt of -p or MQPROMPT with its inserts: +QMNAME+, +MQ_HOST_NAME+, +MQ_DATE+, +MQ_TIME+,

@@ -50,10 +50,12 @@ type session struct {
 	commands io.Reader // from the flags; standard input then has only the password
 
 	lastDisplay string // the command that \watch repeats
+	lastInput   string // what \e opens
 	unread      string // a line that was entered at the pager's prompt
 	incomplete  bool   // an included file was interrupted
 	noPager     bool
 	tablesHint  bool // it has been shown
+	timing      bool
 	unanswered  bool // the last command got no reply
 }
 

@@ -105,6 +105,7 @@ func startOnTerminal(t *testing.T, cmd *exec.Cmd, term string, check func(*http.
 	s := &shell{t: t, dir: t.TempDir(), manager: queues{silence: t.Context().Done()}, cmd: cmd}
 	serve(t, s.dir, "QM1", &s.manager, check)
 	s.cmd.Env = []string{"TERM=" + term, "HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
+		"PATH=" + os.Getenv("PATH"), `EDITOR=sh "$HOME/editor"`,
 		argsVariable + "=" + strings.Join(append(args, "--data", s.dir, "QM1"), "\n")}
 	var err error
 	if s.keys, err = pty.Start(s.cmd); err != nil {
