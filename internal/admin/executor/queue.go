@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -33,7 +34,9 @@ func (x *Request) clearQueue() *attr.Reply {
 	case x.Scratch() != nil:
 		return x.Scratch().clear(x, o)
 	}
-	err := o.Queue.Clear(changelog.WithActor(x.ctx, x.Actor()))
+	limit := cmp.Or(qmgr.DiscardLimitOf(x.ctx), &qmgr.DiscardLimit{Max: math.MaxInt}) // it also counts
+	err := o.Queue.Clear(qmgr.WithDiscardLimit(changelog.WithActor(x.ctx, x.Actor()), limit))
+	x.CountRemoved(limit.Used)
 	switch _, rc := mqi.Reason(err); {
 	case err == nil:
 		return x.Success(o.Name)

@@ -38,6 +38,7 @@ type Request struct {
 	source       *events.Source
 	hidden       []*qmgr.Object // what DISPLAY left out for lack of authority
 	nameWarnings []attr.Message // found before the command runs, so that later commands do not affect them
+	removed      int            // messages, for the note of a successful command
 	warnings     []string       // for the reply of a successful command
 	effects      []attr.Message // warnings of what it does to other objects, for its reply and the log
 }
@@ -70,6 +71,7 @@ func (x *Request) LogChange(old, next *objdef.Def) {
 
 // LogDiscard records that the command has discarded messages of an object.
 func (x *Request) LogDiscard(kind, name string, messages int) {
+	x.CountRemoved(messages)
 	x.m.ChangeLog().Discarded(x.Actor(), kind, name, messages)
 }
 

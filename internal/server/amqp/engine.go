@@ -71,6 +71,7 @@ func (e *Engine) Stop(context.Context, store.StopMode) { e.Channels.Close() }
 func (e *Engine) purge(r *executor.Request, channel, clientID string) (err error) {
 	for _, sub := range e.qm.Definitions("*", objdef.ClassSub) {
 		if owner, ok := ownerOf(sub); ok && owner.channel == channel && portchannel.Matches(clientID, owner.clientID) {
+			r.CountRemoved(r.DepthOf(objdef.ManagedQueue(sub)))
 			err = errors.Join(err, e.changeSubscription(r.Actor(), "DELETE", sub.Name, ""))
 		}
 	}

@@ -137,6 +137,7 @@ func unusable(d *objdef.Def) error {
 func (e *Engine) purge(r *executor.Request, channel, clientID string) (err error) {
 	for _, s := range e.allSessions() {
 		if portchannel.Matches(clientID, s.id) {
+			r.CountRemoved(r.DepthOf(s.inboxOn(channel)))
 			err = errors.Join(err, s.purge(r.Context(), channel))
 		}
 	}

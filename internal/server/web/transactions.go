@@ -46,9 +46,8 @@ func (s *Server) postTransaction(w http.ResponseWriter, r *http.Request) error {
 		return p
 	}
 	for _, t := range prepared {
-		if t.Number == uint64(n) { // a backout removes the messages that were put, and a commit those that were got
-			removed := map[string]int{qmgr.ResolveBack: t.Puts, qmgr.ResolveCommit: t.Gets}[action]
-			s.opt.Changes.Discarded(exchange.ActorOf(r), "TRANSACTION", fmt.Sprintf("0.%d", n), removed)
+		if t.Number == uint64(n) {
+			s.opt.Changes.Discarded(exchange.ActorOf(r), "TRANSACTION", fmt.Sprintf("0.%d", n), t.RemovedBy(action))
 		}
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -95,7 +95,19 @@ func resolve(e *cli.Env, dir, qm string, n uint64, action string) error {
 	if err != nil {
 		return err
 	}
-	return cl.Resolve(e.Ctx, n, action)
+	var prepared []qmgr.Transaction
+	if e.PrintsToTerminal() {
+		prepared, _ = cl.Transactions(e.Ctx, false) // it is only for the hint
+	}
+	if err := cl.Resolve(e.Ctx, n, action); err != nil {
+		return err
+	}
+	for _, t := range prepared {
+		if t.Number == n && t.RemovedBy(action) > 0 {
+			e.Hint("Removed %s.", cli.Counted(t.RemovedBy(action), "message"))
+		}
+	}
+	return nil
 }
 
 // printTransactions always lists the queues of prepared units, and those of active ones with allQueues.
