@@ -113,6 +113,7 @@ func TestCommandsBehaveAsReleased(t *testing.T) {
 		for line := range strings.SplitSeq(strings.NewReplacer("\n", ";", " QM", " "+qm).Replace(lines), ";") {
 			want, got := released.run(t, line), current.run(t, line)
 			want = strings.Replace(want, "[-lr INSTANCE] [-z]", "[-lr INSTANCE] [-md DIR] [-z]", 1)
+			want = strings.Replace(want, "usage: qmgrd put QM QUEUE (", "usage: qmgrd put QM QUEUE [MESSAGE] (", 1)
 			if strings.Contains(want, "endmqlsr: AMQ8146E") { // wrong: init scripts run it after endmqm
 				want = "exit code 0\nstdout:\nqueue manager QM1 is not running, and has no listeners to end\nstderr:\n"
 			}

@@ -169,6 +169,8 @@ func (p *httpsPort) equivalentOutcome(method, path string, caller routeCaller) s
 		path = api.RoutePath
 	case method == http.MethodPost && path == api.ExplainPath:
 		return "400 [{MQWB9104E 0}]" // the request names both a queue and a topic
+	case path == api.RequestPath: // it opens the queue as a put does, and then finds that reply-to is missing
+		return strings.Replace(p.outcome(method, api.PutPath, caller), "200 []", "400 [{MQWB9104E 0}]", 1)
 	case path == api.NetworkPath && forged:
 		path = api.RoutePath
 	case path == api.NetworkPath:

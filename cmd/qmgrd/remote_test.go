@@ -158,6 +158,12 @@ DEFINE QLOCAL(FLOW.OUT)
 DEFINE QALIAS(ALIAS) TARGET(ORDERS)
 DEFINE SUB(WATCH) TOPICSTR('prices/#') DEST(WORK)
 DEFINE CHANNEL(APP) CHLTYPE(CLNTCONN) CONNAME('localhost(1414)')
+DEFINE QLOCAL(ECHO)
+DEFINE FLOW(ECHO)
+DEFINE FNODE(IN) FLOW(ECHO) NTYPE(MQINPUT) QNAME(ECHO)
+DEFINE FNODE(OUT) FLOW(ECHO) NTYPE(MQREPLY)
+DEFINE FWIRE(ECHO) FROM(IN) TO(OUT)
+START FLOW(ECHO)
 ` + remoteFlow)
 	r.must("qmgrd put QM1 ORDERS --persistent", "first\nsecond\n")
 	r.must("qmgrd publish QM1 prices/tea --retain", "3.50\n")
@@ -213,6 +219,9 @@ var remoteCommands = []remoteCommand{
 	{line: "qmgrd get QM WORK --count 2", refill: true, shows: "1 of 2 messages", code: 10},
 	{line: "qmgrd put QM WORK --json", stdin: "a\nb\n", shows: "messageId", varies: `[0-9a-fA-F]{48}`},
 	{line: "qmgrd put QM CLOSED", stdin: "a\n", shows: "2051", code: 10},
+	{line: "qmgrd put QM WORK argument"},
+	{line: "qmgrd request QM ECHO ping", shows: "ping\n"},
+	{line: "qmgrd request QM WORK ping --wait 0.01", shows: "no reply from WORK", code: 10},
 	{line: "qmgrd publish QM prices/coffee", stdin: "4\n"},
 	{line: "qmgrd subscribe QM prices/tea --count 1", shows: "3.50"},
 	{line: "qmgrd dlqhandler QM DLQ", stdin: "WAIT(NO)\nACTION(RETRY)\n"},

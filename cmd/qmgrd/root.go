@@ -67,6 +67,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		messaging.PutCommand(e),
 		messaging.GetCommand(e),
 		messaging.BrowseCommand(e),
+		messaging.RequestCommand(e),
 		messaging.PublishCommand(e),
 		messaging.SubscribeCommand(e),
 		messaging.TrigmonCommand(e),

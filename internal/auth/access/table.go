@@ -90,7 +90,7 @@ var Routes = []Row{
 		"POST "+rest+"/messaging/qmgr/{qm}/topic/{topic}/message", "GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data",
 		"POST /qmgrd/messages/search|/qmgrd/messages/count|/qmgrd/messages/download",
 		"POST /qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/message/retry"),
-	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/publish|/qmgrd/subscribe")),
+	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe")),
 	local(row(Topic, auth.Display, "GET /qmgrd/branches")), // the handlers of these two connect and check the topic
 	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),

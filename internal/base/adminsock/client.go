@@ -67,6 +67,8 @@ type Request struct {
 	Query       url.Values
 	ContentType string
 	Body        io.Reader
+	// Close ends the connection with the response. A server that refuses the request then replies without waiting for the end of Body.
+	Close bool
 	// IfBroken says what became of a request other than GET whose link to an HTTPS port broke. By default, a change may have been made.
 	IfBroken string
 }
@@ -100,7 +102,7 @@ func newRequest(ctx context.Context, server string, r Request) (*http.Request, e
 	if err != nil {
 		return nil, err
 	}
-	req.URL.RawQuery = r.Query.Encode()
+	req.URL.RawQuery, req.Close = r.Query.Encode(), r.Close
 	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
 	if r.ContentType != "" {
 		req.Header.Set("Content-Type", r.ContentType)

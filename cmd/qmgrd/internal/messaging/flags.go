@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,9 @@ type messageFlags struct {
 	format     string
 	properties []string
 
-	showsTopic bool // before the body of each publication
+	message     *string // replaces standard input
+	removesFrom string  // the queue or durable subscription whose messages are taken
+	showsTopic  bool    // before the body of each publication
 }
 
 // check looks at what was typed before anything is asked of a queue manager.
@@ -51,6 +54,26 @@ func (f *messageFlags) check(c *cobra.Command) error {
 	}
 	_, err = proptext.ParseAssignments(f.properties)
 	return err
+}
+
+// takeMessage takes the optional argument MESSAGE. It refuses one that was probably meant as something else, unless -- precedes it.
+func (f *messageFlags) takeMessage(c *cobra.Command, rest []string) error {
+	if len(rest) == 0 {
+		return nil
+	}
+	switch text := rest[0]; {
+	case f.file:
+		return errors.New("--file reads standard input, so it cannot be combined with MESSAGE; to send a file, use --file <FILE")
+	case f.count != 0:
+		return errors.New("--count cannot be combined with MESSAGE, which is sent once")
+	case c.ArgsLenAtDash() >= 0:
+	case text == "-":
+		return errors.New("omit MESSAGE to read standard input, or write -- before it to send a hyphen")
+	case c.Flags().Changed("persistent") && slices.Contains([]string{"true", "false", "yes", "no"}, text):
+		return fmt.Errorf("write --persistent=true or --persistent=false, or -- before %s to send that word", text)
+	}
+	f.message = &rest[0]
+	return nil
 }
 
 // contentFlags adds the flags that put and publish share.

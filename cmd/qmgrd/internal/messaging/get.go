@@ -32,6 +32,9 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if err := errors.Join(f.check(c), r.check()); err != nil {
 				return err
 			}
+			if !browse {
+				f.removesFrom = args[1]
+			}
 			if r.on() {
 				return remoteGet(e, &r, args[0], args[1], browse, f)
 			}
@@ -45,6 +48,7 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if err != nil {
 				return withOtherCase(e, cl, args[1], err)
 			}
+			announceRemoved(e, n, f.removesFrom)
 			if n == 0 && f.count == 0 && e.PrintsToTerminal() {
 				e.Hint("No message is available on %s.", args[1])
 			}

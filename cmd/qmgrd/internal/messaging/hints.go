@@ -39,11 +39,18 @@ func withOtherCase(e *cli.Env, cl *api.Client, queue string, err error) error {
 // announceInput tells a person who has given no input why the command waits.
 func announceInput(e *cli.Env, f messageFlags) {
 	switch {
-	case !e.ReadsTerminal():
+	case f.message != nil, !e.ReadsTerminal():
 	case f.file:
 		e.Hint("Type the message. Ctrl-D on an empty line sends it.")
 	default:
 		e.Hint("Type one message on each line. Ctrl-D ends.")
+	}
+}
+
+// announceRemoved says how many messages a command has taken from a source, if it has one.
+func announceRemoved(e *cli.Env, n int, source string) {
+	if n > 0 && source != "" && e.PrintsToTerminal() {
+		e.Hint("Removed %s from %s.", cli.Counted(n, "message"), source)
 	}
 }
 

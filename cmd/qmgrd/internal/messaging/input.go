@@ -10,9 +10,12 @@ import (
 // maxLine bounds a line of standard input: the largest message there is.
 const maxLine = 100 << 20
 
-// readMessages calls send for each message of the input: a line, or with --file all of it. It calls flush before it may have to wait,
-// and at the end. That includes an end with an error, because the messages before it are good.
+// readMessages calls send for each message of the input: the argument, a line, or with --file all of it. It calls flush before
+// it may have to wait, and at the end. That includes an end with an error, because the messages before it are good.
 func readMessages(input io.Reader, f messageFlags, send func(body []byte) error, flush func() error) error {
+	if f.message != nil {
+		return errors.Join(send([]byte(*f.message)), flush())
+	}
 	if f.file {
 		body, err := io.ReadAll(io.LimitReader(input, maxLine+1))
 		if err != nil {

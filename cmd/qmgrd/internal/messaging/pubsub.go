@@ -19,11 +19,11 @@ func PublishCommand(e *cli.Env) *cobra.Command {
 	var f messageFlags
 	var r remoteFlags
 	var retain bool
-	c := &cobra.Command{Use: "publish QM TOPIC", Short: "publish each line of standard input to a topic string",
-		Example: cli.Examples("echo 42 | qmgrd publish QM1 prices/apples --retain"),
-		Args:    cobra.ExactArgs(2),
+	c := &cobra.Command{Use: "publish QM TOPIC [MESSAGE]", Short: "publish MESSAGE or each line of standard input to a topic string",
+		Example: cli.Examples("qmgrd publish QM1 prices/pears 37", "echo 42 | qmgrd publish QM1 prices/apples --retain"),
+		Args:    cobra.RangeArgs(2, 3),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := errors.Join(f.check(c), r.check()); err != nil {
+			if err := errors.Join(f.check(c), f.takeMessage(c, args[2:]), r.check()); err != nil {
 				return err
 			}
 			if r.on() {
@@ -65,6 +65,9 @@ func SubscribeCommand(e *cli.Env) *cobra.Command {
 			if durable && name == "" {
 				return errors.New("--durable needs the subscription's --name")
 			}
+			if durable {
+				f.removesFrom = "subscription " + name
+			}
 			f.showsTopic = e.PrintsToTerminal() && f.converts()
 			if f.showsTopic && !c.Flags().Changed("wait") {
 				e.Hint("Waiting for publications to %s. Ctrl-C ends.", args[1])
@@ -88,6 +91,7 @@ func SubscribeCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			announceRemoved(e, n, f.removesFrom)
 			if n < f.count {
 				return cli.WithCode(cli.ExitRefused, fmt.Errorf("%d of %d publications received on %s", n, f.count, args[1]))
 			}

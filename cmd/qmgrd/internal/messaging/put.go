@@ -18,15 +18,16 @@ import (
 func PutCommand(e *cli.Env) *cobra.Command {
 	var f messageFlags
 	var r remoteFlags
-	c := &cobra.Command{Use: "put QM QUEUE", Short: "put each line of standard input as a message",
+	c := &cobra.Command{Use: "put QM QUEUE [MESSAGE]", Short: "put MESSAGE or each line of standard input as a message",
 		Example: cli.Examples(
+			"qmgrd put QM1 ORDERS apples",
 			"echo hello | qmgrd put QM1 ORDERS --persistent",
 			"qmgrd put QM1 ORDERS --file <order.bin",
 			"qmgrd put QM1 ORDERS --file --format MQSTR --property region=north --property count:int=3 <order.json",
 			"echo hello | qmgrd put QM1 ORDERS --connect localhost:1414 --channel APP --user app --password-file password"),
-		Args: cobra.ExactArgs(2),
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := errors.Join(f.check(c), r.check()); err != nil {
+			if err := errors.Join(f.check(c), f.takeMessage(c, args[2:]), r.check()); err != nil {
 				return err
 			}
 			if r.on() {

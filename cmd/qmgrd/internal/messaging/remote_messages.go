@@ -206,21 +206,24 @@ func remoteTake(e *cli.Env, r *remoteFlags, qm, what string, f messageFlags, o m
 	if o.CorrelID, err = f.id(); err != nil {
 		return err
 	}
-	o.Properties = !f.decode && (f.json || f.converts())
 	c, err := connectRemote(e, r, qm)
 	if err != nil {
 		return err
 	}
-	t := &remoteTaker{e: e, c: c, f: f, o: o, out: bufio.NewWriterSize(e.Stdout, 64<<10)}
+	t := newRemoteTaker(e, c, f, o)
 	if t.q, err = open(c); err == nil && !o.Syncpoint {
 		err = t.browse(e.Ctx)
 	} else if err == nil {
 		err = t.get(e.Ctx)
 	}
-	if err = closeRemote(e.Ctx, c, remoteError(err)); err == nil && t.n < f.count {
-		err = cli.WithCode(cli.ExitRefused, fmt.Errorf("%d of %d %s", t.n, f.count, what))
+	if err := closeRemote(e.Ctx, c, remoteError(err)); err != nil {
+		return err
 	}
-	return err
+	announceRemoved(e, t.n, f.removesFrom)
+	if t.n < f.count {
+		return cli.WithCode(cli.ExitRefused, fmt.Errorf("%d of %d %s", t.n, f.count, what))
+	}
+	return nil
 }
 
 // remoteTaker prints messages. Those that it has taken are committed once they are printed.
@@ -233,6 +236,11 @@ type remoteTaker struct {
 	out     *bufio.Writer
 	n       int
 	pending int
+}
+
+func newRemoteTaker(e *cli.Env, c *mq.Conn, f messageFlags, o mq.GetOptions) *remoteTaker {
+	o.Properties = !f.decode && (f.json || f.converts())
+	return &remoteTaker{e: e, c: c, f: f, o: o, out: bufio.NewWriterSize(e.Stdout, 64<<10)}
 }
 
 func (t *remoteTaker) full() bool { return t.f.count > 0 && t.n >= t.f.count }

@@ -209,10 +209,11 @@ func amqsget(e *cli.Env, p *cli.Parsed) error {
 	if err != nil {
 		return err
 	}
-	_, err = cl.Get(e.Ctx, api.GetRequest{Queue: queue, Appl: "amqsget", WaitMillis: getterWait * 1000}, sampleReceiver(e))
+	n, err := cl.Get(e.Ctx, api.GetRequest{Queue: queue, Appl: "amqsget", WaitMillis: getterWait * 1000}, sampleReceiver(e))
 	if err != nil {
 		return sampleError(err)
 	}
+	announceRemoved(e, n, queue)
 	fmt.Fprintf(e.Stdout, "no more messages\namqsget end\nSample AMQSGET0 end\n")
 	return nil
 }

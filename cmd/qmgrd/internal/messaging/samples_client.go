@@ -122,9 +122,10 @@ Examples:
 // amqsgetc commits each message after printing it, so that a failed write loses none.
 func amqsgetc(e *cli.Env, p *cli.Parsed) error {
 	return clientSample(e, "amqsget", p.Args, mq.Input, func(conn *mq.Conn, q *mq.Queue, _ *bufio.Reader) error {
-		for {
+		for n := 0; ; n++ {
 			m, err := q.Get(e.Ctx, mq.GetOptions{Wait: getterWait * time.Second, Syncpoint: true})
 			if errors.Is(err, mq.NoMsgAvailable) {
+				announceRemoved(e, n, q.Name())
 				_, err = fmt.Fprintln(e.Stdout, "no more messages\nSample AMQSGET0 end")
 				return err
 			}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,19 +55,31 @@ func (c *Client) Subscribe(ctx context.Context, r SubscribeRequest, receive Rece
 	return c.receive(ctx, post(SubscribePath, query, nil), r.Count, true, receive)
 }
 
+// followedBy appends a pipe to the start of a body, which may be nil. Closing the result closes the pipe, so its writer never blocks.
+func followedBy(start io.Reader, pipe *io.PipeReader) io.ReadCloser {
+	if start == nil {
+		return pipe
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(start, pipe), pipe}
+}
+
 // receive reads a stream of messages. With remove it acknowledges those that were received, and only they leave the queue.
 func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, remove bool, receive Receiver) (int, error) {
 	if count > 0 {
 		r.Query.Set("count", strconv.Itoa(count))
 	}
 	acks := io.Discard
-	r.IfBroken = adminsock.Unchanged
-	if remove {
-		r.IfBroken = "only messages that were printed have been removed, and the last of them may be delivered again"
+	if !remove {
+		r.IfBroken = adminsock.Unchanged
+	} else {
+		r.IfBroken = cmp.Or(r.IfBroken, "only messages that were printed have been removed, and the last of them may be delivered again")
 		body, writer := io.Pipe()
 		defer writer.Close()
 		r.Query.Set("ack", "yes")
-		r.Body, acks = body, writer
+		r.Body, acks = followedBy(r.Body, body), writer
 	}
 	lines, err := c.openLines(ctx, r)
 	if err != nil {

@@ -24,6 +24,7 @@ const (
 	PutPath           = "/qmgrd/put"
 	ReadyPath         = "/readyz"
 	RecoveryPath      = "/qmgrd/recovery"
+	RequestPath       = "/qmgrd/request"
 	RoutePath         = "/qmgrd/route"
 	SecurityPath      = "/qmgrd/security"
 	StatusPath        = "/qmgrd/status"

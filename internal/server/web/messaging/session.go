@@ -23,6 +23,7 @@ type session struct {
 	room membudget.Reservation // for the last message, until it is spooled or put
 
 	queue, target string // as the caller named them; blank for a topic
+	opened        string // queue, or the dynamic queue that was created from it
 	resolved      string // the queue that those lead to
 }
 
@@ -63,7 +64,7 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 		c.Break()
 		return nil, err
 	}
-	x.resolved = od.ResolvedQName
+	x.opened, x.resolved = od.ObjectName, od.ResolvedQName
 	return x, nil
 }
 

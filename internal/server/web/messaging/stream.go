@@ -107,11 +107,7 @@ func (s *Service) postPut(w http.ResponseWriter, r *http.Request) error {
 
 // putFrames puts frames as they arrive; options are further MQPMO_ options.
 func (s *Service) putFrames(w http.ResponseWriter, r *http.Request, x *session, md *mqi.MD, options int32) error {
-	props, err := proptext.ParseAssignments(r.URL.Query()["property"])
-	if err != nil {
-		return exchange.Refuse("MQWB9104E", "%v", err)
-	}
-	header, err := proptext.Join(md, nil, props)
+	header, err := propertyHeader(r, md)
 	if err != nil {
 		return err
 	}
@@ -129,6 +125,15 @@ func (s *Service) putFrames(w http.ResponseWriter, r *http.Request, x *session, 
 		x.end(r.Context())
 	}
 	return out.End(n, err)
+}
+
+// propertyHeader returns the MQRFH2 with the properties in the query, if there are any, and changes md to describe it.
+func propertyHeader(r *http.Request, md *mqi.MD) ([]byte, error) {
+	props, err := proptext.ParseAssignments(r.URL.Query()["property"])
+	if err != nil {
+		return nil, exchange.Refuse("MQWB9104E", "%v", err)
+	}
+	return proptext.Join(md, nil, props)
 }
 
 func applName(q url.Values) string {

@@ -16,26 +16,9 @@ import (
 func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 	duplex(w)
 	q := r.URL.Query()
-	browse := q.Get("browse") == "yes"
-	options := int32(mqi.MQGMO_SYNCPOINT)
-	open := int32(mqi.MQOO_INPUT_SHARED)
-	if browse {
-		options, open = mqi.MQGMO_BROWSE_NEXT, mqi.MQOO_BROWSE
-	}
-	props, err := exchange.YesNoOf("properties", q)
+	g, err := s.newGetter(r)
 	if err != nil {
 		return err
-	}
-	if props {
-		options |= mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
-	}
-	md, gmo, err := selection(r, options)
-	if err != nil {
-		return err
-	}
-	wait := time.Duration(max(0, gmo.WaitInterval)) * time.Millisecond
-	if q.Get("wait") == "" {
-		wait = 0
 	}
 	count := int64(0)
 	if v := q.Get("count"); v != "" {
@@ -43,31 +26,60 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	ack, err := wantsAcks(q, browse, true)
+	ack, err := wantsAcks(q, g.browse, true)
 	if err != nil {
 		return err
 	}
-	x, err := s.openQueue(r, q.Get("queue"), applName(q), open)
+	open := int32(mqi.MQOO_INPUT_SHARED)
+	if g.browse {
+		open = mqi.MQOO_BROWSE
+	}
+	g.x, err = s.openQueue(r, q.Get("queue"), applName(q), open)
 	if err != nil {
 		return err
 	}
-	defer x.close()
-	out, err := exchange.NewLines(w)
+	defer g.x.close()
+	g.out, err = exchange.NewLines(w)
 	if err != nil {
 		return err
 	}
-	g := &getter{s: s, x: x, r: r, md: *md, gmo: *gmo, browse: browse, wait: wait, out: out, props: props}
 	defer g.listen(w, ack)()
 	for count == 0 || int64(g.n) < count {
 		more, err := g.one()
 		if err != nil {
-			return out.End(g.n, g.failed(err))
+			return g.out.End(g.n, g.failed(err))
 		}
 		if !more {
 			break
 		}
 	}
 	return g.close()
+}
+
+// newGetter reads from the query which messages to get, and how. The caller sets x and out.
+func (s *Service) newGetter(r *http.Request) (*getter, error) {
+	q := r.URL.Query()
+	browse := q.Get("browse") == "yes"
+	options := int32(mqi.MQGMO_SYNCPOINT)
+	if browse {
+		options = mqi.MQGMO_BROWSE_NEXT
+	}
+	props, err := exchange.YesNoOf("properties", q)
+	if err != nil {
+		return nil, err
+	}
+	if props {
+		options |= mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
+	}
+	md, gmo, err := selection(r, options)
+	if err != nil {
+		return nil, err
+	}
+	wait := time.Duration(max(0, gmo.WaitInterval)) * time.Millisecond
+	if q.Get("wait") == "" {
+		wait = 0
+	}
+	return &getter{s: s, r: r, md: *md, gmo: *gmo, browse: browse, wait: wait, props: props}, nil
 }
 
 // getter runs one get stream.
