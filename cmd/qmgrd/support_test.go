@@ -5,7 +5,10 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -14,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -152,6 +156,36 @@ OpenTelemetry:
    Endpoint=http://user:MARKurl@127.0.0.1:1
 `
 
+// logIn presents a password, a wrong one and a bearer token to the HTTPS port. It returns the tokens that the server has issued.
+func (r supportRig) logIn(address string) (tokens []string) {
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM([]byte(r.read("https/tls.crt")))
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}, DisableKeepAlives: true}}
+	for _, try := range []struct{ path, body, authorization string }{
+		{path: adminsock.LoginPath, body: `{"username": "alice", "password": "MARKpassword1234"}`},
+		{path: adminsock.LoginPath, body: `{"username": "alice", "password": "MARKwrong"}`},
+		{path: "/qmgrd/put?queue=IN&token=MARKquery", body: "MARKbody", authorization: "Bearer MARKbearer"},
+	} {
+		req, _ := http.NewRequest(http.MethodPost, "https://"+address+try.path, strings.NewReader(try.body)) // the URL is valid
+		req.Header.Set("Content-Type", "application/json")
+		if try.authorization != "" {
+			req.Header.Set("Authorization", try.authorization)
+		}
+		resp, err := client.Do(req)
+		if err != nil {
+			r.Fatal(err)
+		}
+		resp.Body.Close()
+		for _, cookie := range resp.Cookies() {
+			tokens = append(tokens, cookie.Value)
+		}
+	}
+	if len(tokens) != 1 {
+		r.Fatalf("want one login, got %d", len(tokens))
+	}
+	return tokens
+}
+
 func TestSupportFileHasNoSecrets(t *testing.T) {
 	testtier.Long(t)
 	r := newSupportRig(t)
@@ -161,7 +195,9 @@ func TestSupportFileHasNoSecrets(t *testing.T) {
 	if _, err := qmgrd(r.data, nil, "start", "QM1", "--detach", "--mqsc", r.path("start.mqsc")); err == nil {
 		t.Fatal("the script was accepted")
 	}
-	r.run("", "qmgrd", "start", "QM1", "--detach", "--log-level", "debug", "--http", "127.0.0.1:0")
+	https := testnet.FreeAddr(t)
+	r.run("", "qmgrd", "start", "QM1", "--detach", "--log-level", "debug", "--http", https)
+	tokens := r.logIn(https)
 	r.run(markedDefinitions, "runmqsc", "QM1")
 	r.run("<m><traced>one\nMARKtraced</traced><logged>a) queue(MARKlogged</logged><thrown>one\nMARKthrown</thrown></m>",
 		"qmgrd", "put", "QM1", "IN", "--file")
@@ -184,6 +220,7 @@ func TestSupportFileHasNoSecrets(t *testing.T) {
 	}
 	key, _ := os.ReadFile(keys[0])
 	secrets := []string{"MARK", "PRIVATE KEY", strings.Split(string(key), "\n")[2]}
+	secrets = append(secrets, tokens...)
 
 	check := func(texts ...string) {
 		t.Helper()

@@ -13,8 +13,18 @@ import (
 )
 
 // TryMQSC runs a script and returns its output. It is an error if any command fails.
-func (n *Node) TryMQSC(script string) (string, error) {
-	u := "http://qmgrd/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(n.Name) + "/mqsc?" + (&mqsc.RunOptions{}).Query().Encode()
+func (n *Node) TryMQSC(script string) (string, error) { return n.runMQSC(script, &mqsc.RunOptions{}) }
+
+// TerminalMQSC runs a script that must succeed, and returns what a terminal would show.
+func (n *Node) TerminalMQSC(script string) string {
+	n.t.Helper()
+	out, err := n.runMQSC(script, &mqsc.RunOptions{Notes: true})
+	n.check(err)
+	return out
+}
+
+func (n *Node) runMQSC(script string, o *mqsc.RunOptions) (string, error) {
+	u := "http://qmgrd/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(n.Name) + "/mqsc?" + o.Query().Encode()
 	req, err := http.NewRequest(http.MethodPost, u, strings.NewReader(script+"\n"))
 	if err != nil {
 		return "", err

@@ -241,3 +241,13 @@ func TestAMessageOfTheMaximumLengthCanBeReceived(t *testing.T) {
 	_, err := r.Receive(s.ctx, nil)
 	wantError(t, err, "amqp:link:message-size-exceeded")
 }
+
+func TestPurgeSaysHowManyMessagesItRemoved(t *testing.T) {
+	s := newServer(t)
+	c := s.dial("away")
+	must(t, c.receiver("prices", &amqp.ReceiverOptions{Name: "timed", SourceExpiryTimeout: 100000}).Close(s.ctx))
+	c.send("prices", text("waiting"))
+	if out := s.TerminalMQSC("PURGE CHANNEL(AMQP) CHLTYPE(AMQP) CLIENTID('away')"); !strings.Contains(out, "Removed 1 message.") {
+		t.Error(out)
+	}
+}

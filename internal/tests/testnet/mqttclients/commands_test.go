@@ -105,6 +105,14 @@ func TestClientsAppearWhereOthersDo(t *testing.T) {
 	equal(t, "sessions", s.sessions(), [2]int{})
 }
 
+func TestPurgeSaysHowManyMessagesItRemoved(t *testing.T) {
+	s := newServer(t, 5)
+	s.resume("away").subscribe(1, "t").disconnect()
+	s.resume("spared").subscribe(1, "t").disconnect()
+	s.dial("sensor").publish("t", 1, "one", "two")
+	contains(t, s.TerminalMQSC("PURGE CHANNEL(MQTT) CHLTYPE(MQTT) CLIENTID('away')"), "Removed 2 messages.")
+}
+
 func TestTemporaryQueueManager(t *testing.T) {
 	qm, err := temporary.Start(t.Context(), temporary.Options{Standalone: true, Log: io.Discard})
 	must(t, err)
