@@ -54,8 +54,8 @@ func (u *uow) overtaken() func(*subState, *retain.Change) bool {
 	}
 }
 
-// addLateCopies is the first step of a commit that can still fail. On error the caller must withdraw the unit. Whatever subscription
-// comes after it, or after a prepare, gets its copy in submitUnit.
+// addLateCopies is the last step of a local commit that can fail before the write. A subscription that comes after it gets its copy in
+// submitUnit. So do all those of prepared work: its record cannot say which copies have been made, so a restart would repeat them.
 func (m *Manager) addLateCopies(u *uow) error {
 	if len(u.retained) == 0 {
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -47,7 +48,7 @@ func TestALateInterceptorGetsNoCopy(t *testing.T) {
 	wantRC(t, tryPub(publisher, "fx/1", "1", retainInWork, persistent), 0)
 	r.subscriber("INTERCEPTOR", "fx/#", "", "SUBLEVEL(5)")
 	r.subscriber("LATE", "fx/#", "", "")
-	wantRC(t, r.m.addLateCopies(publisher.work), 0) // the commit's first step, after which another subscription can come
+	wantRC(t, r.m.addLateCopies(publisher.work), 0) // a step of the commit, after which another subscription can come
 	r.subscriber("LATER", "fx/#", "", "")
 	wantRC(t, publisher.Commit(bg), 0)
 	for queue, want := range map[string]string{"EARLY": "1", "INTERCEPTOR": "", "LATE": "1", "LATER": "1"} {
@@ -125,4 +126,51 @@ func TestALateCopyDoesNotFollowANewerPublication(t *testing.T) {
 	r.inRecoveredBranch(func(c *Conn) { work(r, c, retainInWork) })
 	r.wantMessages("BETWEEN", "shut other")
 	r.wantMessages("AFTER", "open other shut")
+}
+
+// The record of prepared work cannot say which late copies are among its puts, so none may be.
+func TestALateCopyIsNotRepeatedAfterTheRestartOfAGroupMember(t *testing.T) {
+	dir := t.TempDir()
+	r := newUnitRig(t, true, func(o *Options) { o.Store = openTestStore(t, dir) })
+	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
+	r.dir = dir
+	r.get("SHARED")
+	r.publish("once", mqi.MQPMO_RETAIN)
+	r.subscriber("LATE", "t", "", "")
+	r.group.refusal = &backend.Pending{Wait: func() error { return backend.ErrUnknown }}
+	wantRC(t, r.app.Commit(bg), mqi.MQRC_CALL_INTERRUPTED)
+	r.restart(store.Preempt)
+	wantRC(t, r.m.ResolveShared([]string{r.m.xa.waiting()[0].xid.Global}), 0)
+	r.wantMessages("LATE", "once")
+}
+
+func TestAPublicationFromBeforeAResetHasNoLateCopies(t *testing.T) {
+	r := newPSRig(t)
+	publisher := r.connect("publisher")
+	wantRC(t, tryPub(publisher, "fx", "stale", retainInWork, persistent), 0)
+	wantRC(t, Reset(r.m), 0)
+	r.subscriber("LATE", "fx", "", "")
+	wantRC(t, publisher.Commit(bg), 0)
+	r.wantMessages("LATE", "")
+}
+
+func TestAPanicInALateCopyLeavesNothingHidden(t *testing.T) {
+	r := newUnitRig(t, false)
+	r.put(r.c, "IN", "request", 0)
+	r.get("IN")
+	r.put(r.app, "OUT", "reply", syncPut)
+	r.publish("news", mqi.MQPMO_RETAIN)
+	r.subscriber("LATE", "t", "", "")
+	publicationOf(r.app.work.retained[0]).head = nil
+	func() {
+		defer func() {
+			if recover() == nil {
+				t.Error("the commit did not panic")
+			}
+		}()
+		_ = r.app.Commit(bg)
+	}()
+	if got := r.state(); got != "IN=request" {
+		t.Errorf("got %q", got)
+	}
 }

@@ -30,48 +30,45 @@ func (m *Manager) commit(u *uow) error {
 // makeDurable writes a unit. If it returns true, the caller must deliver the unit. Otherwise the unit has failed, was
 // empty, or had shared work, which the group delivers.
 func (m *Manager) makeDurable(u *uow) (bool, error) {
-	needsGroup := m.needsGroup(u) // a late copy alone does not make the commit depend on the group; see commitLateCopies
-	if err := m.addLateCopies(u); err != nil {
-		m.withdraw(u)
-		return false, err
-	}
-	if needsGroup {
-		u.putTriggers(m) // those of late copies
+	if m.needsGroup(u) {
 		return false, m.commitShared(u)
 	}
 	if err := u.applyResets(m); err != nil {
 		m.withdraw(u)
 		return false, err
 	}
-	t := m.submit(u)
+	t, err := m.submit(u)
 	if t == nil {
-		return false, nil
+		return false, err
 	}
-	err := t.Wait(context.Background()) // the unit ends whatever the caller's context does
+	err = t.Wait(context.Background()) // the unit ends whatever the caller's context does
 	if m.noteStore(&u.tx, err); err != nil {
 		u.settle(m, unitRefused)
 	}
 	return err == nil, err
 }
 
-// submit begins to make a unit durable; nil when there is nothing to do.
-func (m *Manager) submit(u *uow) store.Ticket {
+// submit begins to make a unit durable. If it returns no ticket, the unit has been settled: it was empty, or has failed.
+func (m *Manager) submit(u *uow) (store.Ticket, error) {
 	u.ended = true
 	if u.empty() {
 		u.settle(m, unitCommitted) // it may have discards, or copies that the group has committed
-		return nil
+		return nil, nil
 	}
 	handed := false
 	defer func() {
-		if !handed { // a panic: nobody would end it
+		if !handed { // an error or a panic: nobody else would end it
 			u.settle(m, unitRefused)
 		}
 	}()
+	if err := m.addLateCopies(u); err != nil {
+		return nil, err
+	}
 	u.putTriggers(m)
 	u.tx.Await()
 	t := m.submitUnit(u)
 	handed = true
-	return t
+	return t, nil
 }
 
 // putTriggers adds the unit's trigger messages to its puts, so that they commit with it.

@@ -151,7 +151,7 @@ const (
 	unitCommitted unitOutcome = iota // it is durable
 	unitBackedOut                    // an application or a coordinator has backed it out
 	unitWithdrawn                    // the queue manager takes it back before it was written, as if it had never been
-	unitRefused                      // the same, after the store has failed to write it
+	unitRefused                      // the same, after an attempt to write it has failed
 )
 
 // settle applies the effects of a unit whose outcome is known. Whatever the outcome changes in the store must be durable by now.
