@@ -133,11 +133,11 @@ func cutCount[T int | int64](count *T, n T) T {
 	return rest
 }
 
-// clone returns effects that a commit may change without changing e. A commit appends late copies, and numbers the retained changes
-// and notes which subscriptions have seen them. Prepared work needs the originals, because a commit that fails must be repeatable.
+// clone returns effects that a commit may change without changing e. A commit appends late copies, counts their discards, numbers the
+// retained changes and notes who has seen them. Prepared work needs the originals, because a commit that fails must be repeatable.
 func (e *effects) clone() effects {
 	c := *e
-	c.puts, c.retained = slices.Clip(e.puts), slices.Clone(e.retained)
+	c.puts, c.retained, c.discards = slices.Clip(e.puts), slices.Clone(e.retained), slices.Clone(e.discards)
 	for i, change := range c.retained {
 		c.retained[i] = new(*change)
 	}

@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 )
 
 var errLostPut = errors.New("a put failed")
@@ -105,5 +107,14 @@ func TestCloneOfEffectsHasItsOwnRetainedChanges(t *testing.T) {
 	c.retained[0] = nil
 	if e.retained[0] == nil || !e.retained[0].Recovered {
 		t.Errorf("the original has changed: %v", e.retained[0])
+	}
+}
+
+// A commit of prepared work that fails must not count its discards in the original.
+func TestCloneHasItsOwnDiscards(t *testing.T) {
+	prepared := effects{discards: []discard.Event{{Count: 1}}}
+	prepared.clone().discards[0].Count++
+	if got := prepared.discards[0].Count; got != 1 {
+		t.Errorf("the original counts %d", got)
 	}
 }
