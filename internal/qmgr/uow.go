@@ -59,8 +59,7 @@ type uow struct {
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 	storesLate   bool // storeEarly has given up
 	inBranch     bool // it is the work of an XA branch, or will join it
-	prepared     bool // it ends prepared work, whose commit only the store may refuse
-	recovered    bool // an earlier run prepared that work
+	recovered    bool // it ends work that an earlier run prepared
 
 	ended bool // committed, joined to another one or taken back
 	back  bool // given back

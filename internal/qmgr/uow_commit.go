@@ -122,7 +122,7 @@ func (m *Manager) leftover(u *uow) {
 
 // resume returns a unit that ends the branch's prepared work.
 func (b *branch) resume() *uow {
-	return &uow{effects: b.prepared.clone(), prepared: true, recovered: b.recovered}
+	return &uow{effects: b.prepared.clone(), recovered: b.recovered}
 }
 
 // write submits u, which resume has returned and whose tx commits the branch. On error it takes back only what this attempt

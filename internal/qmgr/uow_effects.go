@@ -78,8 +78,8 @@ func (m Mark) After(base Mark) Mark { return m.Since(Mark{}.Since(base)) }
 
 // mark returns the end of the effects.
 func (e *effects) mark() Mark {
-	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.newer), len(e.detours), e.lost.n, e.n,
-		e.retainedBytes, e.topicBytes}
+	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.newer), len(e.detours),
+		e.lost.n, e.n, e.retainedBytes, e.topicBytes}
 }
 
 // join appends other effects.
