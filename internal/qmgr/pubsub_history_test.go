@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"sort"
 	"strings"
@@ -38,7 +39,7 @@ type psRetained struct {
 	expires time.Time
 }
 
-// psLate is a retained publication of the open unit of work, with the subscriptions that it was put for.
+// psLate is a retained publication of the open unit of work, with the subscriptions that it, or a later one on its topic, was put for.
 type psLate struct {
 	topic string
 	msg   psMsg
@@ -161,6 +162,11 @@ func (m *psModel) publish() {
 			c := msg
 			s.msgs = append(s.msgs, &c)
 			had[s] = true
+		}
+	}
+	for _, earlier := range m.unit {
+		if sync && earlier.topic == topic { // its late copy would arrive last
+			maps.Copy(earlier.had, had)
 		}
 	}
 	switch {
