@@ -62,7 +62,7 @@ func TestUnverifiedServerGetsNoCredentials(t *testing.T) {
 		"name":        {good, greetsAs("QM1"), "--tls-ca ca.pem --tls-name other", "certificate is valid for localhost, not other"},
 		"pinned-name": {good, greetsAs("QM1"), pin(good) + " --tls-name other", "certificate is valid for localhost, not other"},
 		"qmgr":        {good, greetsAs("QM2"), "--tls-ca ca.pem", `it is queue manager "QM2", not QM1`},
-		"redirect":    {good, http.RedirectHandler(elsewhere+"/moved", http.StatusTemporaryRedirect).ServeHTTP,
+		"redirect": {good, http.RedirectHandler(elsewhere+"/moved", http.StatusTemporaryRedirect).ServeHTTP,
 			"--tls-ca ca.pem", "it redirects to"},
 	} {
 		url, others := standInServer(t, c.cert, c.handler)
