@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -163,52 +161,35 @@ func TestBrokenLinkEndsAWaitingCommand(t *testing.T) {
 	}
 }
 
+// The link discards messages that the queue manager has sent, and then breaks.
 func TestRemoteGetLosesNoUnprintedMessage(t *testing.T) {
 	testtier.Long(t)
-	const count = 400
+	const count, size = 400, 1000
 	r := newRemoteRig(t)
 	r.mqsc("DEFINE QLOCAL(Q)")
 	var bodies strings.Builder
 	for i := range count {
-		fmt.Fprintf(&bodies, "%04d %s\n", i, strings.Repeat("x", 1000))
+		fmt.Fprintf(&bodies, "%0*d\n", size, i)
 	}
-	for name, breakLink := range map[string]func(){
-		"with replies on their way":  func() { r.link.Drop() },
-		"after it has lost replies":  func() { r.link.Mute(false, true) },
-		"after it has lost receipts": func() { r.link.Mute(true, false) },
-	} {
-		r.must("qmgrd put QM1 Q", bodies.String()) // nonpersistent, and more than a pipe holds
-		cmd := r.command("qmgrd get @ops Q")
-		out, in, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		cmd.Stdout = in
-		running, lines := r.start(cmd), bufio.NewScanner(out)
-		in.Close()
-		seen := map[string]bool{}
-		for len(seen) < count/4 && lines.Scan() {
-			seen[lines.Text()] = true
-		}
-		breakLink()
-		for len(seen) < count/4+10 && lines.Scan() { // these were in the pipe or are on their way
-			seen[lines.Text()] = true
-		}
+	for persistent, passes := range map[bool]int64{false: count * size / 4, true: count * size / 2} {
+		r.must(fmt.Sprint("qmgrd put QM1 Q --persistent=", persistent), bodies.String())
+		limit := r.link.ReplyBytes() + passes
+		r.link.LimitReplies(passes)
+		get := r.start(r.command("qmgrd get @ops Q"))
+		testnet.Eventually(t, "the link to fall silent with messages on their way", func() bool {
+			return r.link.ReplyBytes() >= limit && get.stdout.String() != "" &&
+				!strings.Contains(r.mqsc("DISPLAY QSTATUS(Q) UNCOM"), "UNCOM(NO)")
+		})
 		r.link.Drop()
-		r.link.Heal()
-		for lines.Scan() {
-			seen[lines.Text()] = true
-		}
-		out.Close()
-		if got := running.wait(); got.code == 0 || !strings.Contains(got.stderr, "only messages that were printed") {
-			t.Errorf("the link breaks %s: %v", name, got)
+		got := get.wait()
+		if got.code == 0 || !strings.Contains(got.stderr, "only messages that were printed have been removed") {
+			t.Errorf("exit code %d: %s", got.code, got.stderr)
 		}
 		testnet.Eventually(t, "the backout", func() bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS(Q) IPPROCS"), "IPPROCS(0)") })
-		for line := range strings.Lines(r.must("qmgrd get QM1 Q", "")) {
-			seen[strings.TrimSuffix(line, "\n")] = true
-		}
-		if len(seen) != count {
-			t.Errorf("the link breaks %s: %d of %d messages were printed or are left", name, len(seen), count)
+		left := r.must("qmgrd get QM1 Q", "")
+		all := bodies.String()
+		if !strings.HasPrefix(all, got.stdout) || !strings.HasSuffix(all, left) || len(got.stdout)+len(left) < len(all) {
+			t.Errorf("of %d messages, %d were printed and %d are left", count, strings.Count(got.stdout, "\n"), strings.Count(left, "\n"))
 		}
 	}
 }

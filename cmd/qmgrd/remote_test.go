@@ -102,13 +102,10 @@ type runningCommand struct {
 	stdout, stderr transcript
 }
 
-// start keeps a standard output that the caller has set.
 func (r *remoteRig) start(cmd *exec.Cmd) *runningCommand {
 	r.t.Helper()
 	c := &runningCommand{Cmd: cmd}
-	if cmd.Stderr = &c.stderr; cmd.Stdout == nil {
-		cmd.Stdout = &c.stdout
-	}
+	cmd.Stdout, cmd.Stderr = &c.stdout, &c.stderr
 	if err := cmd.Start(); err != nil {
 		r.t.Fatal(err)
 	}

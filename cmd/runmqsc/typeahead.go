@@ -5,7 +5,7 @@ package main
 import (
 	"context"
 	"io"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,15 +14,15 @@ const typeAheadWait = 100 * time.Millisecond
 
 // keyWatcher passes keys to readline, which reads the next one while it completes.
 type keyWatcher struct {
-	in io.Reader
-
-	mu     sync.Mutex
-	tab    context.Context // of the last Tab
+	in     io.Reader
+	tab    atomic.Pointer[context.Context] // of the last Tab
 	cancel context.CancelFunc
 }
 
 func newKeyWatcher(in io.Reader) *keyWatcher {
-	return &keyWatcher{in: in, tab: context.Background(), cancel: func() {}}
+	k := &keyWatcher{in: in, cancel: func() {}}
+	k.tab.Store(new(context.Background()))
+	return k
 }
 
 // Read leaves the wait alone after Enter, which would otherwise run the command with a name that is not complete.
@@ -31,20 +31,16 @@ func (k *keyWatcher) Read(b []byte) (int, error) {
 	if n == 0 {
 		return n, err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
 	if b[0] != '\r' && b[0] != '\n' {
 		time.AfterFunc(typeAheadWait, k.cancel)
 	}
 	if b[n-1] == '\t' {
-		k.tab, k.cancel = context.WithCancel(context.Background())
+		tab, cancel := context.WithCancel(context.Background())
+		k.tab.Store(&tab)
+		k.cancel = cancel
 	}
 	return n, err
 }
 
 // lastTab returns a context that ends when a key has waited behind the last Tab.
-func (k *keyWatcher) lastTab() context.Context {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.tab
-}
+func (k *keyWatcher) lastTab() context.Context { return *k.tab.Load() }
