@@ -123,7 +123,7 @@ test('a checked message that has gone selects no other', async () => {
   await box(1).check();
   qm.qmgrd('get', ['GONE', '--count', '1']);
   await press('Delete 1 checked…');
-  await run('Delete 1 message', '0 messages deleted');
+  await run('Delete 1 message', '0 messages deleted', '[role=status].bad');
   await closeAndReload();
   assert.deepEqual(await offered(), actionsOn('all 2'));
   assert.deepEqual(orders('GONE'), [2, 3]);
@@ -177,7 +177,8 @@ for (const [verb, past] of [['Delete', 'deleted'], ['Move', 'moved'], ['Retry', 
       await put(5);
       qm.qmgrd('get', [queue, '--count', '1']); // a later message must not take its place
       if (verb === 'Move') await page.fill('dialog input', to);
-      await run(`${verb} 3 messages`, `2 messages ${past}`);
+      const tone = scope === 'found' ? 'warn' : 'good'; // a found message that has gone counts as failed
+      await run(`${verb} 3 messages`, `2 messages ${past}`, `[role=status].${tone}`);
       await closeAndReload();
       assert.deepEqual([orders(queue), orders(to)], [[4, 5], verb === 'Delete' ? [] : [2, 3]]);
     });
