@@ -26,6 +26,7 @@ func (u *uow) noteDetour(hop *Hop, from origin) {
 
 // endDetours moves the messages of a branch that commits in one phase. If one cannot move, the later ones stay behind it.
 func (m *Manager) endDetours(u *uow) {
+	u.inBranch = false // for the messages that the commit adds
 	if len(u.detours) == 0 {
 		return
 	}

@@ -162,6 +162,13 @@ func TestXALeavesOtherWorkOnIGQ(t *testing.T) {
 			p.runAgent()
 			wantTexts(p, p.received(2), "xa", "xa")
 		},
+		"the late copy of a commit in one phase needs no channel": func(p *paths) {
+			x := p.a.beginXA(p)
+			check(p, x.put(topicOD("later"), 0, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN))
+			p.a.MQSC("DEFINE SUB(LATER) TOPICSTR('later') DEST(RQ1)")
+			x.commitInOnePhase()
+			p.waiting(1, 0)
+		},
 		"what the shared queue refuses at that commit takes the channel": func(p *paths) {
 			x := p.a.beginXA(p)
 			for range 3 {
