@@ -244,7 +244,9 @@ func (p *putting) stageOnTopic() mqi.RC {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
 	copies.traceMatched(pub, p.matched, subs)
-	p.noteNewerCopies(subs)
+	if rc := p.sendLateCopiesFirst(subs); rc != 0 {
+		return rc
+	}
 	return copies.fanOut(pub, subs)
 }
 

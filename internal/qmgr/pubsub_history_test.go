@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
 	"sort"
 	"strings"
@@ -39,7 +38,7 @@ type psRetained struct {
 	expires time.Time
 }
 
-// psLate is a retained publication of the open unit of work, with the subscriptions that it, or a later one on its topic, was put for.
+// psLate is a retained publication of the open unit of work, with the subscriptions that it was put for.
 type psLate struct {
 	topic string
 	msg   psMsg
@@ -162,11 +161,6 @@ func (m *psModel) publish() {
 			c := msg
 			s.msgs = append(s.msgs, &c)
 			had[s] = true
-		}
-	}
-	for _, earlier := range m.unit {
-		if sync && earlier.topic == topic { // its late copy would arrive last
-			maps.Copy(earlier.had, had)
 		}
 	}
 	switch {

@@ -10,97 +10,94 @@ import (
 )
 
 // A subscription that is created between the put and the commit of a retained publication is late: the put has made no copy for it, and
-// it finds no retained publication yet. So the commit makes its copy.
+// it finds no retained publication yet. So the commit makes its copy, or an earlier put that has another one for it.
 
 var errLateCopyRefused = &backend.Error{Reason: mqi.MQRC_PUBLICATION_FAILURE,
 	Text: "a subscription that was created after the put cannot receive a retained publication, and the topic's delivery rule requires it"}
 
-// newerCopy says that a put has given a subscription a publication, while an earlier one of the same unit of work may wait for its late
-// copy. If they have the same topic, that copy is not made, because it would arrive last and pass for the current value.
-type newerCopy struct {
-	subscription uint64 // its subState.born
-	topic        string
-}
-
-// noteNewerCopies is called with the local recipients of a publication.
-func (p *putting) noteNewerCopies(recipients []*pubsub.Sub) {
-	work := p.c.work
-	if work == nil || len(work.retained) == 0 || !p.syncpoint() {
-		return
+// sendLateCopiesFirst is called with the local recipients of a publication. If one is late for an earlier publication of the unit of work,
+// it gets that now. At the commit it would arrive last, and pass for the current value.
+func (p *putting) sendLateCopiesFirst(recipients []*pubsub.Sub) mqi.RC {
+	m, work := p.c.m, p.c.work
+	if work == nil || len(work.retained) == 0 || !p.syncpoint() || p.c.dry != nil {
+		return 0
 	}
+	var youngest uint64
 	for _, s := range recipients {
-		if born := s.Owner.(*subState).born; born > work.retained[0].Seen {
-			p.unit.newer = append(p.unit.newer, newerCopy{born, p.pub.topic})
-		}
+		youngest = max(youngest, s.Owner.(*subState).born)
 	}
+	if youngest <= work.retained[0].Seen || work.spansReset(m) {
+		return 0
+	}
+	u := work.part()
+	defer m.leftover(u)
+	newest := max(youngest, m.subs.retain.Subscriptions()) // a subscription enters the tree before it is counted
+	if rc := m.subs.lateCopies(u, work.retained, newest, true); rc != 0 {
+		return rc
+	}
+	work.join(u)
+	return 0
 }
 
-// overtaken returns a function that reports whether the unit has given a subscription a publication on the topic of a change, for which
-// the subscription is late.
-func (u *uow) overtaken() func(*subState, *retain.Change) bool {
-	given := make(map[newerCopy]bool, len(u.newer))
-	for _, n := range u.newer {
-		given[n] = true
-	}
-	last := map[string]*retain.Change{}
-	for _, c := range u.retained {
-		if c.Recovered { // newer is not stored, but a later retained publication shows the same
-			last[c.Topic] = c
-		}
-	}
-	return func(st *subState, c *retain.Change) bool {
-		later := last[c.Topic]
-		return given[newerCopy{st.born, c.Topic}] || later != nil && later.Head != nil && !st.createdAfter(later)
-	}
-}
-
-// addLateCopies is the last step of a local commit that can fail before the write. A subscription that comes after it gets its copy in
-// submitUnit. So do all those of prepared work: its record cannot say which copies have been made, so a restart would repeat them.
+// addLateCopies is the last step of a local commit that can fail before the write. A subscription that comes after it, or after the last
+// put of prepared work, gets its copy in submitUnit.
 func (m *Manager) addLateCopies(u *uow) error {
 	if len(u.retained) == 0 {
 		return nil
 	}
-	if rc := m.subs.lateCopies(u, m.subs.retain.Subscriptions(), true); rc != 0 {
+	if rc := m.subs.lateCopies(u, u.retained, m.subs.retain.Subscriptions(), true); rc != 0 {
 		return errLateCopyRefused
 	}
 	return nil
 }
 
-// lateCopies adds the copies for the late subscriptions up to the number newest. It returns 0 unless mayFail is set.
-func (subs *Subscriptions) lateCopies(u *uow, newest uint64, mayFail bool) mqi.RC {
-	var overtaken func(*subState, *retain.Change) bool
-	for _, c := range u.retained {
-		pub := publicationOf(c)
-		if pub == nil || c.Seen == newest && !c.Recovered {
-			continue
-		}
-		if c.Head == nil {
-			pub.owed, c.Seen = append(pub.owed, subs.lateProxies(c)...), newest
-			continue
-		}
-		if c.Recovered { // a branch's record has only USEDLQ
-			useDLQ := pub.useDLQ
-			pub.setDeliveryRule(new(subs.tree.ResolveAll(c.Topic)))
-			pub.useDLQ = useDLQ
-		}
-		if overtaken == nil {
-			overtaken = u.overtaken()
-		}
-		copies := subs.copier(u, lateCopy)
-		copies.cannotFail = !mayFail
-		for _, s := range subs.lateRecipients(c, pub, newest) {
-			if s.Type == pubsub.SubProxy {
-				pub.owed = append(pub.owed, subscriptionOf(s).Peer)
-				continue
-			}
-			if overtaken(s.Owner.(*subState), c) {
-				continue
-			}
-			if _, rc := copies.send(s, pub); rc != 0 {
+// lateCopies adds to u the copies of changes for the late subscriptions up to the number newest, which are then late no longer.
+// It returns 0 unless mayFail is set. After a failure they are all still late, so the caller must withdraw u.
+func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest uint64, mayFail bool) mqi.RC {
+	behind := func(c *retain.Change) bool { return c.Seen < newest || c.Recovered }
+	for _, c := range changes {
+		if pub := publicationOf(c); pub != nil && behind(c) {
+			if rc := subs.lateCopiesOf(u, c, pub, newest, mayFail); rc != 0 {
 				return rc
 			}
 		}
-		c.Seen, c.Recovered = newest, false
+	}
+	for _, c := range changes {
+		if behind(c) { // Serial is stored if the work is prepared, so that a restart repeats no copy
+			c.Seen, c.Serial, c.Recovered = max(c.Seen, newest), subs.serial.Load(), false
+		}
+	}
+	return 0
+}
+
+func (subs *Subscriptions) lateCopiesOf(u *uow, c *retain.Change, pub *publication, newest uint64, mayFail bool) mqi.RC {
+	if c.Head == nil {
+		pub.owed = append(pub.owed, subs.lateProxies(c)...)
+		return 0
+	}
+	late := subs.lateRecipients(c, pub, newest)
+	if len(late) == 0 {
+		return 0
+	}
+	obsolete := subs.retain.Obsolete(c) // then the late subscriptions have the value that stays, or will get it
+	if c.Recovered {                    // a branch's record has only USEDLQ
+		useDLQ := pub.useDLQ
+		pub.setDeliveryRule(new(subs.tree.ResolveAll(c.Topic)))
+		pub.useDLQ = useDLQ
+	}
+	copies := subs.copier(u, lateCopy)
+	copies.cannotFail = !mayFail
+	for _, s := range late {
+		if s.Type == pubsub.SubProxy {
+			pub.owed = append(pub.owed, subscriptionOf(s).Peer)
+			continue
+		}
+		if obsolete {
+			continue
+		}
+		if _, rc := copies.send(s, pub); rc != 0 {
+			return rc
+		}
 	}
 	return 0
 }

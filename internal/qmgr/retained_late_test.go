@@ -106,7 +106,7 @@ func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
 	}
 }
 
-func TestALateCopyDoesNotFollowANewerPublication(t *testing.T) {
+func TestALateCopyPrecedesANewerPublication(t *testing.T) {
 	work := func(r *psRig, c *Conn, options int32) {
 		wantRC(t, tryPub(c, "gate/1", "open", retainInWork, persistent), 0)
 		wantRC(t, tryPub(c, "gate/2", "other", retainInWork, persistent), 0)
@@ -119,13 +119,44 @@ func TestALateCopyDoesNotFollowANewerPublication(t *testing.T) {
 		publisher := r.connect("publisher")
 		work(r, publisher, options)
 		wantRC(t, publisher.Commit(bg), 0)
-		r.wantMessages("BETWEEN", "shut other")
+		r.wantMessages("BETWEEN", "open other shut")
+		r.wantMessages("AFTER", after)
+
+		r = newPSBoltRig(t)
+		r.inRecoveredBranch(func(c *Conn) { work(r, c, options) })
+		r.wantMessages("BETWEEN", "open other shut")
 		r.wantMessages("AFTER", after)
 	}
-	r := newPSBoltRig(t)
-	r.inRecoveredBranch(func(c *Conn) { work(r, c, retainInWork) })
-	r.wantMessages("BETWEEN", "shut other")
-	r.wantMessages("AFTER", "open other shut")
+}
+
+func TestAPutFailsForARequiredLateCopy(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
+	publisher := r.connect("publisher")
+	wantRC(t, tryPub(publisher, "fx", "1", retainInWork, persistent), 0)
+	wantRC(t, tryPub(publisher, "fx", "2", retainInWork, persistent), 0)
+	r.subscriber("LARGE", "fx", "", "")
+	r.subscriber("SMALL", "fx", "MAXDEPTH(1)", "")
+	wantRC(t, tryPub(publisher, "fx", "3", retainInWork, persistent), mqi.MQRC_PUBLICATION_FAILURE)
+	r.ok("ALTER QLOCAL(SMALL) MAXDEPTH(3)")
+	wantRC(t, tryPub(publisher, "fx", "3", retainInWork, persistent), 0)
+	wantRC(t, publisher.Commit(bg), 0)
+	r.wantMessages("LARGE", "1 2 3")
+	r.wantMessages("SMALL", "1 2 3")
+}
+
+// With other queue managers, the later put stays retained, whichever commits last.
+func TestAReplacedPublicationHasNoLateCopies(t *testing.T) {
+	r := newPSRig(t)
+	r.m.opt.Distributor = &forwarder{on: true}
+	r.ok("DEFINE QLOCAL(" + PublicationQueue + ") REPLACE")
+	publisher := r.connect("publisher")
+	wantRC(t, tryPub(publisher, "k", "old", retainInWork, persistent), 0)
+	r.pub("k", "new", mqi.MQPMO_RETAIN, persistent)
+	r.subscriber("LATE", "k", "", "")
+	wantRC(t, publisher.Commit(bg), 0)
+	r.wantRetained("k", "new")
+	r.wantMessages("LATE", "new")
 }
 
 // The record of prepared work cannot say which late copies are among its puts, so none may be.

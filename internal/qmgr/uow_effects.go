@@ -27,7 +27,6 @@ type effects struct {
 	sent     []*pubsub.Sub    // subscriptions that get a message by it, for NUMMSGS
 	fired    []*firing        // trigger messages that are still to be put
 	discards []discard.Event  // recorded when the unit commits
-	newer    []newerCopy      // make late copies unnecessary
 	detours  []detour         // puts that move if an XA branch commits in one phase
 	lost     lostPuts         // if there are any, the unit must not commit
 
@@ -62,14 +61,14 @@ type getRef struct {
 type Mark struct {
 	ops int // of uow.tx; the other fields measure those of effects
 
-	puts, gets, retained, sent, fired, discards, newer, detours, lost, n int
-	retainedBytes, topicBytes                                            int64
+	puts, gets, retained, sent, fired, discards, detours, lost, n int
+	retainedBytes, topicBytes                                     int64
 }
 
 // Since is m after everything before base was committed.
 func (m Mark) Since(base Mark) Mark {
 	return Mark{m.ops - base.ops, m.puts - base.puts, m.gets - base.gets, m.retained - base.retained, m.sent - base.sent,
-		m.fired - base.fired, m.discards - base.discards, m.newer - base.newer, m.detours - base.detours, m.lost - base.lost, m.n - base.n,
+		m.fired - base.fired, m.discards - base.discards, m.detours - base.detours, m.lost - base.lost, m.n - base.n,
 		m.retainedBytes - base.retainedBytes, m.topicBytes - base.topicBytes}
 }
 
@@ -78,7 +77,7 @@ func (m Mark) After(base Mark) Mark { return m.Since(Mark{}.Since(base)) }
 
 // mark returns the end of the effects.
 func (e *effects) mark() Mark {
-	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.newer), len(e.detours),
+	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.detours),
 		e.lost.n, e.n, e.retainedBytes, e.topicBytes}
 }
 
@@ -90,7 +89,6 @@ func (e *effects) join(o *effects) {
 	e.sent = append(e.sent, o.sent...)
 	e.fired = append(e.fired, o.fired...)
 	e.discards = append(e.discards, o.discards...)
-	e.newer = append(e.newer, o.newer...)
 	e.detours = append(e.detours, o.detours...)
 	if o.lost.n > 0 {
 		e.lost = lostPuts{e.lost.n + o.lost.n, cmp.Or(e.lost.first, o.lost.first)}
@@ -109,7 +107,6 @@ func (e *effects) cut(at Mark) effects {
 		sent:          cutSlice(&e.sent, at.sent),
 		fired:         cutSlice(&e.fired, at.fired),
 		discards:      cutSlice(&e.discards, at.discards),
-		newer:         cutSlice(&e.newer, at.newer),
 		detours:       cutSlice(&e.detours, at.detours),
 		lost:          e.lost.cut(at.lost),
 		n:             cutCount(&e.n, at.n),

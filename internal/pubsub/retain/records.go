@@ -158,6 +158,15 @@ func (s *Store) withoutBody(r record.Record) record.Record {
 	return r
 }
 
+// Obsolete reports whether Submit would leave a change out, because it is Stale or another one has overtaken it.
+func (s *Store) Obsolete(c *Change) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.obsolete(c)
+}
+
+func (s *Store) obsolete(c *Change) bool { return s.Stale(c) || s.overtaken(c) }
+
 // overtaken reports whether, since a change was compared with its topic's record, another unit of work has submitted one that the
 // change must not replace. The caller holds mu.
 func (s *Store) overtaken(c *Change) bool {

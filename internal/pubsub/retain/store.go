@@ -141,7 +141,7 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 		s.mu.Unlock()
 	}
 	defer s.mu.Unlock()
-	changes = slices.DeleteFunc(changes, func(c *Change) bool { return s.Stale(c) || s.overtaken(c) })
+	changes = slices.DeleteFunc(changes, s.obsolete)
 	if tx.Len() == 0 && !slices.ContainsFunc(changes, func(c *Change) bool { return c.stored() || c.onlyRecord() || s.mayHaveEntry(c) }) {
 		s.applyNow(changes)
 		return s.disk.Submit(tx), nil
