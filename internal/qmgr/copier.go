@@ -261,10 +261,8 @@ func (c *copier) put(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, by
 			return copyHandedOff, 0
 		}
 	}
-	if c.on != retainedCopy && p.expendable(s) { // a client that subscribes is there to read what it has asked for
-		if rc := t.q.expendableRefusal(); rc != 0 {
-			return copyFailed, rc
-		}
+	if c.on != retainedCopy && p.expendable(s) && t.q.expendableShareUsed() { // a client that subscribes is there to read what it asked for
+		return copyDiscarded, 0
 	}
 	body = p.kept(body)
 	var reports []*report

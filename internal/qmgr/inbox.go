@@ -258,22 +258,18 @@ func (cfg *subCfg) countAssured(n int32) {
 	}
 }
 
-// expendableRefusal returns why an inbox takes no further copy with QoS 0, or 0. They may use only half of it if the session also
-// subscribes with a higher QoS, because what may be lost must not take the space of what may not.
-func (q *Queue) expendableRefusal() (rc mqi.RC) {
+// expendableShareUsed reports whether an inbox takes no further copy with QoS 0. They may use only half of it if the session has a
+// subscription with a higher QoS, because what may be lost must not take the space of what may not.
+func (q *Queue) expendableShareUsed() (used bool) {
 	if q.assuredSubs.Load() == 0 {
-		return 0
+		return false
 	}
 	cfg := q.cfg.Load()
 	q.under(func() {
-		switch messages, bytes := q.msgs.Nonpersistent(); {
-		case messages >= max(cfg.maxDepth/2, 1):
-			rc = mqi.MQRC_Q_FULL
-		case bytes >= cfg.maxBytes/2:
-			rc = mqi.MQRC_Q_SPACE_NOT_AVAILABLE
-		}
+		messages, bytes := q.msgs.Nonpersistent()
+		used = messages >= max(cfg.maxDepth/2, 1) || bytes >= cfg.maxBytes/2
 	})
-	return rc
+	return used
 }
 
 // discardCopy notes a copy that a subscription's queue has refused.

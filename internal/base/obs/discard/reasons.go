@@ -18,8 +18,10 @@ var (
 		"repair the queue, set DEADQ, or change PMSGDLV or NPMSGDLV")
 
 	// MQTT.
-	SessionFull = unexpected("mqtt_session_full", "the queue of an MQTT session is full or disabled, and its copy has QoS 0 or no DEADQ takes it",
-		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, set DEADQ, or end the session with PURGE CHANNEL")
+	SessionFull = unexpected("mqtt_session_full",
+		"the queue of an MQTT session is full or disabled, or messages with QoS 0 have used their half of it, and the copy is not dead-lettered",
+		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, or end the session with PURGE CHANNEL; "+
+			"a DEADQ keeps persistent copies")
 	NotForMQTT = unexpected("mqtt_unsendable", "the message's topic is not valid in MQTT, or it exceeds the client's maximum packet size",
 		"publish without + and # in the topic string, or raise the client's limit")
 
