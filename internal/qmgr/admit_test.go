@@ -69,6 +69,7 @@ type forwarder struct {
 func (f *forwarder) Distributing() bool                                          { return f.on }
 func (f *forwarder) Subscribed(Subscription, func(string, []byte) mqi.RC) mqi.RC { return 0 }
 func (f *forwarder) Unsubscribed(Subscription)                                   {}
+func (f *forwarder) Stamp(atLeast int64) int64                                   { return atLeast }
 func (f *forwarder) TopicsChanged()                                              {}
 func (f *forwarder) ForwardFailed(_, _ string, rc mqi.RC)                        { f.refusal = rc }
 func (f *forwarder) Route(string, []pubsub.Peer, Outgoing) []pubsub.Forward {

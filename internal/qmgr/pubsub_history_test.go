@@ -3,6 +3,7 @@ package qmgr
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"testing"
@@ -50,6 +51,7 @@ type psSub struct {
 	filter      string
 	durable     bool
 	name        string
+	born        int // psModel.n
 	open        bool
 	newOnly     bool
 	queue, hsub Handle
@@ -72,6 +74,7 @@ type psModel struct {
 	used     map[string]time.Time  // topic → when it was last used by a publication
 	pubs     []psPub               // open handles for output
 	n        int
+	caughtUp int // n when unit began, or its late copies were last made
 }
 
 func (m *psModel) matches(filter, topic string) bool {
@@ -155,6 +158,10 @@ func (m *psModel) publish() {
 	wantRC(rt, err, 0)
 	m.used[topic] = m.clk.Now()
 	msg.expires = kept.expires
+	if sync && slices.ContainsFunc(m.subs, func(s *psSub) bool { return s.born > m.caughtUp && m.matches(s.filter, topic) }) ||
+		sync && len(m.unit) == 0 {
+		m.lateCopies()
+	}
 	had := map[*psSub]bool{}
 	for _, s := range m.subs {
 		if m.matches(s.filter, topic) {
@@ -188,6 +195,19 @@ func (m *psModel) publisher() {
 	m.pubs = append(m.pubs, psPub{topic, h})
 }
 
+// lateCopies is part of the commit, and precedes a publication of the unit for a subscription that is newer than the last call.
+func (m *psModel) lateCopies() {
+	for _, l := range m.unit {
+		for _, s := range m.subs {
+			if !l.had[s] && !s.newOnly && m.matches(s.filter, l.topic) {
+				c := l.msg
+				s.msgs, l.had[s] = append(s.msgs, &c), true
+			}
+		}
+	}
+	m.caughtUp = m.n
+}
+
 func (m *psModel) endUnit(commit bool) {
 	if commit {
 		wantRC(m.rt, m.c.Commit(bg), 0)
@@ -199,13 +219,8 @@ func (m *psModel) endUnit(commit bool) {
 			m.retained[t] = r
 		}
 	}
-	for _, l := range m.unit {
-		for _, s := range m.subs {
-			if commit && !l.had[s] && !s.newOnly && m.matches(s.filter, l.topic) {
-				c := l.msg
-				s.msgs = append(s.msgs, &c)
-			}
-		}
+	if commit {
+		m.lateCopies()
 	}
 	m.pending, m.unit = map[string]psRetained{}, nil
 	for _, s := range m.subs {
@@ -243,7 +258,7 @@ func (m *psModel) subscribe() {
 	}
 	m.n++
 	s := &psSub{filter: rapid.SampledFrom(psFilters).Draw(rt, "filter"), durable: rapid.Bool().Draw(rt, "durable"),
-		name: fmt.Sprint("S", m.n), open: true}
+		name: fmt.Sprint("S", m.n), born: m.n, open: true}
 	opts := int32(create | managed)
 	if s.durable {
 		opts |= durable

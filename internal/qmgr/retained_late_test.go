@@ -155,8 +155,9 @@ func TestAReplacedPublicationHasNoLateCopies(t *testing.T) {
 	r.pub("k", "new", mqi.MQPMO_RETAIN, persistent)
 	r.subscriber("LATE", "k", "", "")
 	wantRC(t, publisher.Commit(bg), 0)
-	r.wantRetained("k", "new")
+	r.subscriber("LATER", "k", "", "")
 	r.wantMessages("LATE", "new")
+	r.wantMessages("LATER", "new")
 }
 
 // The record of prepared work cannot say which late copies are among its puts, so none may be.
