@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
@@ -34,6 +35,8 @@ type messageFlags struct {
 	message     *string // replaces standard input
 	removesFrom string  // the queue or durable subscription whose messages are taken
 	showsTopic  bool    // before the body of each publication
+
+	switchBefore map[int]string // the flag without a value that directly precedes an argument, by the argument's index
 }
 
 // check looks at what was typed before anything is asked of a queue manager.
@@ -66,14 +69,39 @@ func (f *messageFlags) takeMessage(c *cobra.Command, rest []string) error {
 		return errors.New("--file reads standard input, so it cannot be combined with MESSAGE; to send a file, use --file <FILE")
 	case f.count != 0:
 		return errors.New("--count cannot be combined with MESSAGE, which is sent once")
-	case c.ArgsLenAtDash() >= 0:
-	case text == "-":
+	case text == "-" && c.ArgsLenAtDash() < 0:
 		return errors.New("omit MESSAGE to read standard input, or write -- before it to send a hyphen")
-	case c.Flags().Changed("persistent") && slices.Contains([]string{"true", "false", "yes", "no"}, text):
-		return fmt.Errorf("write --persistent=true or --persistent=false, or -- before %s to send that word", text)
+	}
+	for i, word := range c.Flags().Args() {
+		if i == c.ArgsLenAtDash() {
+			break
+		}
+		if name := f.switchBefore[i]; name != "" && slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(word)) {
+			return fmt.Errorf("write --%s=true or --%[1]s=false, or -- before %s to send that word", name, word)
+		}
 	}
 	f.message = &rest[0]
 	return nil
+}
+
+// watchSwitches notes which arguments follow a flag that takes no value, as in --retain false. Call it after adding the flags.
+func (f *messageFlags) watchSwitches(c *cobra.Command) {
+	f.switchBefore = map[int]string{}
+	c.Flags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Value.Type() == "bool" {
+			flag.Value = watchedSwitch{flag.Value, func() { f.switchBefore[c.Flags().NArg()] = flag.Name }}
+		}
+	})
+}
+
+type watchedSwitch struct {
+	pflag.Value
+	parsed func()
+}
+
+func (s watchedSwitch) Set(text string) error {
+	s.parsed()
+	return s.Value.Set(text)
 }
 
 // contentFlags adds the flags that put and publish share.

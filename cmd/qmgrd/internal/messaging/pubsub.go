@@ -43,6 +43,7 @@ func PublishCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each publication")
 	f.contentFlags(c)
 	r.remote(c)
+	f.watchSwitches(c)
 	return c
 }
 

@@ -49,6 +49,7 @@ func PutCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each message")
 	f.contentFlags(c)
 	r.remote(c)
+	f.watchSwitches(c)
 	return c
 }
 

@@ -60,6 +60,7 @@ func RequestCommand(e *cli.Env) *cobra.Command {
 	c.Flags().Lookup("file").Usage = "send the whole input as one request, and print the data of the reply unchanged"
 	f.rawFlag(c)
 	r.remote(c)
+	f.watchSwitches(c)
 	return c
 }
 
