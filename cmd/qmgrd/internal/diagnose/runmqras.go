@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -83,6 +84,11 @@ func runmqras(e *cli.Env, p *cli.Parsed) error {
 func checkRunmqras(e *cli.Env, p *cli.Parsed) (time.Duration, error) {
 	if len(p.Args) > 0 {
 		return 0, fmt.Errorf("unexpected argument %q; name queue managers with -qmlist", p.Args[0])
+	}
+	for qm := range strings.SplitSeq(p.Flags["-qmlist"], ",") {
+		if contexts.Selects(qm) {
+			return 0, paths.ValidName(qm)
+		}
 	}
 	if p.Has("-caseno") && !caseNumber.MatchString(p.Flags["-caseno"]) {
 		return 0, errors.New("-caseno takes up to 40 letters, digits, commas, periods and hyphens")
