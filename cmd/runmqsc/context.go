@@ -24,6 +24,8 @@ func (s *session) openContext(ctx context.Context) error {
 	client, err := c.Client()
 	if err == nil && s.f.user == "" {
 		err = c.LogIn(ctx, client)
+	} else if err == nil && isTerminal(s.in) { // nobody should type a password for a server that is not verified
+		_, err = client.Greet(ctx)
 	}
 	if err != nil {
 		return err
