@@ -214,3 +214,27 @@ func TestRemoteTopReconnects(t *testing.T) {
 	r.mqsc("DEFINE QLOCAL(AFTER.RESTART)")
 	shows("AFTER.RESTART")
 }
+
+func TestRemoteTopSaysWhyItCannotReconnect(t *testing.T) {
+	cert, r := authtest.NewCA(t).Issue("QM1", nil), &remoteRig{t: t, home: t.TempDir()}
+	r.write("password", remotePassword)
+	var requests atomic.Int32
+	url, _ := standInServer(t, cert, func(w http.ResponseWriter, req *http.Request) {
+		switch n := requests.Add(1); {
+		case n <= 2: // the greeting and one refresh
+			greetsAs("QM1")(w, req)
+		case n == 3:
+			w.WriteHeader(http.StatusBadGateway)
+		default:
+			greetsAs("QM2")(w, req)
+		}
+	})
+	r.must(fmt.Sprintf("qmgrd context add ops --url %s --qmgr QM1 --user ops --password-file password --fingerprint %s", url,
+		tlsconfig.Fingerprint(&cert.Certificate)), "")
+	top := r.start(r.command("qmgrd top @ops --json --interval 100ms"))
+	testnet.Eventually(t, "several attempts", func() bool { return requests.Load() > 6 })
+	_ = top.Process.Kill()
+	if got := top.wait(); strings.Count(got.stderr, "a gateway returned") != 1 || strings.Count(got.stderr, `queue manager "QM2"`) != 1 {
+		t.Error(got)
+	}
+}

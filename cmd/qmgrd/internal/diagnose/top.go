@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -125,10 +126,16 @@ func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (
 	}
 }
 
-// reconnect reports a broken link to a context, and tries until the server replies again.
+// sourcePort is the part of a network error that differs in each attempt.
+var sourcePort = regexp.MustCompile(`:\d+->`)
+
+// reconnect tries until a context's server replies again. It reports each new cause, such as a changed certificate.
 func reconnect(e *cli.Env, err error, interval time.Duration, fetch func(context.Context) (*api.Top, error)) (t *api.Top, _ error) {
-	fmt.Fprintf(e.Stderr, "warning: %s; reconnecting\n", textfile.Escape(err.Error()))
-	for errors.As(err, new(*adminsock.LinkError)) {
+	for reported := ""; errors.As(err, new(*adminsock.LinkError)); {
+		if cause := sourcePort.ReplaceAllString(err.Error(), ""); cause != reported {
+			reported = cause
+			fmt.Fprintf(e.Stderr, "warning: %s; reconnecting\n", textfile.Escape(err.Error()))
+		}
 		select {
 		case <-time.After(interval):
 		case <-e.Ctx.Done():
