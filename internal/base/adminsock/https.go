@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -51,9 +52,12 @@ type link struct {
 }
 
 // NewHTTPS returns a client of an HTTPS port. It follows no redirect. A proxy from HTTPS_PROXY sees only the encrypted connection.
-func NewHTTPS(s Server) *Client {
-	dialer := net.Dialer{Timeout: connectTimeout, Control: limitSilence,
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silenceLimit / 4, Interval: silenceLimit / 4, Count: 3}}
+func NewHTTPS(s Server) *Client { return newHTTPS(s, silenceLimit) }
+
+func newHTTPS(s Server, silence time.Duration) *Client {
+	dialer := net.Dialer{Timeout: connectTimeout,
+		Control:         func(_, _ string, c syscall.RawConn) error { return limitSilence(c, silence) },
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silence / 4, Interval: silence / 4, Count: 3}}
 	return &Client{link: &link{Server: s}, http: http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,

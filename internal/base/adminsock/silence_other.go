@@ -2,7 +2,10 @@
 
 package adminsock
 
-import "syscall"
+import (
+	"syscall"
+	"time"
+)
 
 // limitSilence leaves unacknowledged data to the system's own limit.
-func limitSilence(_, _ string, _ syscall.RawConn) error { return nil }
+func limitSilence(syscall.RawConn, time.Duration) error { return nil }

@@ -1,0 +1,73 @@
+package adminsock
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// dropPackets makes a connection ignore all that arrives, like a machine that has lost its power.
+func dropPackets(conn net.Conn) error {
+	raw, err := conn.(*tls.Conn).NetConn().(*net.TCPConn).SyscallConn()
+	if err != nil {
+		return err
+	}
+	dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
+	controlErr := raw.Control(func(fd uintptr) {
+		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
+	})
+	return errors.Join(controlErr, err)
+}
+
+func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
+	const limit = 2 * time.Second
+	type connKey struct{}
+	for name, silentAfter := range map[string]string{"request unacknowledged": greetingPath, "awaiting the reply": "/put", "slow": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				_, _ = io.Copy(io.Discard, r.Body)
+				if r.URL.Path == "/put" {
+					_ = http.NewResponseController(w).Flush() // which acknowledges the request
+				}
+				if r.URL.Path == silentAfter {
+					if err := dropPackets(r.Context().Value(connKey{}).(net.Conn)); err != nil {
+						t.Error(err)
+					}
+				}
+				switch {
+				case r.URL.Path == "/put" && silentAfter == "":
+					time.Sleep(2 * limit)
+				case r.URL.Path == "/put":
+					<-t.Context().Done()
+				}
+			}))
+			server.Config.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+			server.StartTLS()
+			t.Cleanup(server.Close)
+			c := newHTTPS(Server{URL: server.URL, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}, limit)
+			defer c.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // only catches a hang
+			defer cancel()
+			resp, err := c.Do(ctx, Request{Method: http.MethodPost, Path: "/put", Body: strings.NewReader("message")})
+			if err == nil {
+				defer resp.Body.Close()
+				_, err = io.Copy(io.Discard, resp.Body)
+			}
+			broken, _ := errors.AsType[*LinkError](err)
+			timedOut := broken != nil && errors.Is(broken.Cause, unix.ETIMEDOUT) && broken.Outcome == "the change may have been made"
+			if silentAfter == "" && err != nil || silentAfter != "" && !timedOut {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
