@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -158,6 +159,14 @@ func TestRefusedLogins(t *testing.T) {
 				}
 			})
 		}
+	}
+	for _, reason := range []discard.Reason{discard.QMgrUnavailable, discard.ClientIDInUse, discard.InvalidConnect} {
+		if !strings.Contains(string(stored), reason.Text()) && !*updateRefusals {
+			t.Errorf("no refusal says: %s", reason.Text())
+		}
+	}
+	if strings.Contains(strings.Join(all, ""), discard.CallFailed.Text()) {
+		t.Error("a refusal has no reason of its own, so top gives no remedy for it")
 	}
 	if *updateRefusals {
 		must(t, os.WriteFile(refusalsFile, []byte(strings.Join(all, "\n")), 0o644))
