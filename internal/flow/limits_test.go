@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
@@ -168,7 +169,8 @@ func TestDiscardsAreCounted(t *testing.T) {
 		r.discarded(discard.FlowUnwired, 3)
 		r.start()
 		r.reply("A")
-		r.mqsc("RESOLVE AGGR(*) AGGRNAME(T) ACTION(DISCARD)")
+		out, _ := r.tryWith("RESOLVE AGGR(*) AGGRNAME(T) ACTION(DISCARD)", mqsc.RunOptions{Notes: true})
+		r.contains(out, "Removed 1 message.")
 		r.discarded(discard.FlowResolved, 1)
 		logged, err := r.changes.Read(changelog.Query{Object: "T", Limit: 1})
 		r.check(err)

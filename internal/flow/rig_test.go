@@ -165,9 +165,11 @@ func withSources(t testing.TB, script string) io.Reader {
 	return mqsc.AttachSources(strings.NewReader(script), paths.OpenBeside(""), func(err error) { t.Error(err) })
 }
 
-func (r *rig) try(script string) (string, bool) {
+func (r *rig) try(script string) (string, bool) { return r.tryWith(script, mqsc.RunOptions{}) }
+
+func (r *rig) tryWith(script string, o mqsc.RunOptions) (string, bool) {
 	var out strings.Builder
-	result, err := mqsc.Run(r.Context(), withSources(r, script), &out, executor.For(r.qm).NewScript(r.user), mqsc.RunOptions{})
+	result, err := mqsc.Run(r.Context(), withSources(r, script), &out, executor.For(r.qm).NewScript(r.user), o)
 	r.check(err)
 	synctest.Wait()
 	return out.String(), result.ExitCode() == 0

@@ -35,7 +35,9 @@ func TestOperatorResolvesDoubtAfterRestart(t *testing.T) {
 			p.a.WaitTop("channel A.B Batch in doubt B has not confirmed it")
 			refused(t, p.a, "DELETE CHANNEL(A.B)", "AMQ9507")
 			refused(t, p.a, "CLEAR QLOCAL(B)", "AMQ81")
-			p.a.MQSC("%s", resolve)
+			if out := p.a.TerminalMQSC(resolve); strings.Contains(out, "Removed 2 messages.") != committed {
+				t.Error(out)
+			}
 			refused(t, p.a, resolve, "not in doubt")
 			if log := p.a.Changes("A.B"); (log[len(log)-1].Messages == 2) != committed {
 				t.Errorf("the change log has %+v", log)
