@@ -56,6 +56,8 @@ type Config struct {
 	AnyKeyUsage   bool           // SSL: RFC5280EKUChecks=FALSE
 	HTTPSKeyStore string         // SSL: HTTPSKeyStore — the certificates that identify their endpoints
 	Protections   Protections
+
+	needless []string // Stanza.Key, while the files are read
 }
 
 // addInsert notes the value of an insert.

@@ -38,6 +38,7 @@ func Read(dir string, overrides ...string) (Config, error) {
 			}
 		}
 	}
+	c.warnOfNeedlessKeys()
 	return c, nil
 }
 
@@ -68,7 +69,7 @@ func (c *Config) read(file string) error {
 			c.addInsert(key, val)
 		case c.setSecurityKey(stanza, key, val):
 		case !known:
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is unknown and is ignored", file, n, key, stanza))
+			c.ignoreKey(file, n, stanza, key)
 		case strings.EqualFold(stanza, "OpenTelemetry"): // the exporter checks it, and does not stop the start
 			return set(c, val)
 		case strings.EqualFold(stanza, "AutoCluster"): // a fault in it does not stop the start

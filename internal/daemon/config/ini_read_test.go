@@ -55,12 +55,12 @@ func TestConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("\ufeffLog:\r\n   SegmentSize = 4M\r\n   LogPrimaryFiles=3\n# note\nadminsocket:\n  GROUP=mqm\n")
+	write("\ufeffLog:\r\n   SegmentSize = 4M\r\n   LogPrimryFiles=3\n# note\nadminsocket:\n  GROUP=mqm\n")
 	c, err := Read(dir)
 	if err != nil || c.SegmentSize != 4<<20 || c.AdminGroup != "mqm" {
 		t.Fatalf("%+v %v", c, err)
 	}
-	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], ":3: key LogPrimaryFiles of stanza Log") {
+	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], ":3: key LogPrimryFiles of stanza Log") {
 		t.Errorf("warnings %q", c.Warnings)
 	}
 	for text, want := range map[string]string{"Log:\nSegmentSize=1K": ":2: SegmentSize: 1024 is out of range",

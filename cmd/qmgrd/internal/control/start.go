@@ -297,6 +297,7 @@ func printWarnings(e *cli.Env, f startFlags, err error) error {
 		st.Warnings = append(st.Warnings, daemon.DevHints(paths.Dir(f.opt.DataDir, f.opt.Name), users)...)
 	}
 	if cfg, err := config.Read(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
+		cfg.CheckLayout(f.opt.DataDir)
 		st.Warnings = append(st.Warnings, cfg.Warnings...)
 	}
 	if warning := f.opt.ListenWarning(); warning != "" {
