@@ -23,6 +23,7 @@ import (
 
 const (
 	gskitDir   = paths.MQMInstallation + "/gskit8/bin"
+	samplesDir = paths.MQMInstallation + "/mqxr/samples"
 	unitDir    = "/etc/systemd/system"
 	unitDropIn = unitDir + "/qmgrd@.service.d/10-mqm.conf"
 	// monitorHeading begins the copy of the unit under the name of IBM's sample, which scripts install.
@@ -96,10 +97,13 @@ func setupMQM(e *cli.Env) error {
 //go:embed amqauthg.sh
 var amqauthg []byte
 
+//go:embed mqtt_service.mqsc
+var mqttService string
+
 // gskitNames are further names of runmqakm. They are only in gskitDir, because IBM's other products install them too.
 var gskitNames = []string{"gsk8capicmd", "gsk8capicmd_64"}
 
-// addExtras adds the commands and the unit that only IBM's layout has.
+// addExtras adds the commands, the unit and the sample that only IBM's layout has.
 func addExtras(self string) error {
 	if err := os.MkdirAll(gskitDir, 0o755); err != nil {
 		return err
@@ -108,6 +112,9 @@ func addExtras(self string) error {
 		if err := os.Symlink("../../bin/runmqakm", filepath.Join(gskitDir, name)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
+	}
+	if err := writeSetting(samplesDir+"/installMQXRService_unix.mqsc", mqttService); err != nil {
+		return err
 	}
 	unit := strings.ReplaceAll(systemd.Unit, "@PREFIX@/bin/qmgrd", "qmgrd") + "\n" + fmt.Sprintf(unitSettings, self)
 	_, unit, _ = strings.Cut(unit, "\n") // its first line describes the packaged unit
@@ -119,7 +126,7 @@ func addExtras(self string) error {
 
 // checkHost refuses a set-up that would change an existing installation, or let another user choose what root runs.
 func checkHost(self string) error {
-	for _, name := range []string{self, paths.MQMInstallation + "/bin/setmqenv", paths.MQMInstallation + "/samp", gskitDir} {
+	for _, name := range []string{self, paths.MQMInstallation + "/bin/setmqenv", paths.MQMInstallation + "/samp", gskitDir, samplesDir} {
 		if err := paths.RequireRootOnly(name); err != nil {
 			return fmt.Errorf("root will run the commands in %s, but %w", paths.MQMInstallation, err)
 		}

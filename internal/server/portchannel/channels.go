@@ -69,6 +69,8 @@ type Channel struct {
 	Name                     string
 	Received, Sent, Rejected atomic.Int64
 
+	awaitsService bool // STOP SERVICE has stopped it; under Set.control
+
 	// Under Set.mu.
 	port    *port                     // nil while the channel is stopped
 	unbound string                    // why it could not listen again after a restart, until it does or is stopped

@@ -43,18 +43,36 @@ func ServiceCommands(sets ...*Set) []executor.Command {
 	return []executor.Command{onService("START", (*Set).startService), onService("STOP", (*Set).stopService)}
 }
 
+// startService starts the channels that stopService has stopped, because scripts restart the service to apply a change.
 func (s *Set) startService(r *executor.Request) *attr.Reply {
 	if s.protocol.Hosted {
-		return r.Builtin()
+		reply := r.Builtin()
+		if reply.Failed() || !s.serviceIsBuiltIn() {
+			return reply
+		}
 	}
-	return replyTo(r, nil)
+	s.control.Lock()
+	defer s.control.Unlock()
+	var err error
+	for _, ch := range s.allChannels() {
+		if ch.awaitsService && s.running && s.portOf(ch.Name) == nil && s.definition(ch.Name) != nil {
+			err = errors.Join(err, s.qm.SetSmallState(s.startedRecord(ch.Name, true)))
+			s.resume(ch.Name)
+		}
+		ch.awaitsService = false
+	}
+	return replyTo(r, err)
+}
+
+func (s *Set) serviceIsBuiltIn() bool {
+	service := s.qm.Lookup(objdef.ClassService, s.protocol.Service)
+	return service != nil && s.qm.Supervisor().IsBuiltIn(service.Hosted())
 }
 
 // stopService also stops the channels that START CHANNEL has started without the service. A user's own program leaves them alone.
 func (s *Set) stopService(r *executor.Request) *attr.Reply {
 	if s.protocol.Hosted {
-		service := s.qm.Lookup(objdef.ClassService, s.protocol.Service)
-		builtIn := service != nil && s.qm.Supervisor().IsBuiltIn(service.Hosted())
+		builtIn := s.serviceIsBuiltIn()
 		reply := r.Builtin()
 		if !builtIn || reply.Failed() && (reply.RC != mqi.MQRCCF_SERVICE_STOPPED || s.Listening() == 0) {
 			return reply
@@ -167,7 +185,7 @@ func (s *Set) stopCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	if ch := s.channel(d.Name); selects || status == "INACTIVE" {
 		active = s.disconnect(ch, id, host, Administrator) > 0
 	} else {
-		active, err = s.stop(ch)
+		active, err = s.stop(ch, false)
 	}
 	if err == nil && !active && !command.Yes(c, "IGNSTATE") {
 		return command.Failed(mqi.MQRCCF_CHANNEL_NOT_ACTIVE, command.MsgChannelIdle, d.Name)
@@ -179,10 +197,11 @@ func (s *Set) stopCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	return replyTo(r, err)
 }
 
-func (s *Set) stop(ch *Channel) (wasRunning bool, err error) {
+func (s *Set) stop(ch *Channel, withService bool) (wasRunning bool, err error) {
 	s.control.Lock()
 	defer s.control.Unlock()
 	wasRunning = s.closePort(ch) || s.unboundReason(ch) != ""
+	ch.awaitsService = withService && (wasRunning || ch.awaitsService)
 	s.locked(func() { ch.unbound, ch.failure = "", nil })
 	s.disconnect(ch, "", "", Stopped)
 	return wasRunning, s.qm.SubmitState(s.startedRecord(ch.Name, false)).Wait(context.Background())
@@ -190,7 +209,7 @@ func (s *Set) stop(ch *Channel) (wasRunning bool, err error) {
 
 func (s *Set) stopAll() (err error) {
 	for _, ch := range s.allChannels() {
-		_, failure := s.stop(ch)
+		_, failure := s.stop(ch, true)
 		err = errors.Join(err, failure)
 	}
 	return err

@@ -1,6 +1,7 @@
 package mqttclients_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -72,4 +73,24 @@ func TestAnAlteredServiceStopsAsItWasStarted(t *testing.T) {
 	s.MQSC("START CHANNEL(MQTT)\n" + stopService)
 	s.WaitLog("the program of service SYSTEM.MQXR.SERVICE ended")
 	s.wantListening(true)
+}
+
+func TestARestartOfTheServiceStartsOnlyTheChannelsThatItStopped(t *testing.T) {
+	s := withService(t)
+	s.MQSC(startService+"\n"+defineChannel, portOf(s.addr))
+	s.MQSC(stopService)
+	s.wantListening(false)
+	s.MQSC(startService)
+	s.dial("c").disconnect()
+	s.Restart()
+	s.wantListening(true)
+
+	for _, script := range []string{
+		"STOP CHANNEL(MQTT)\n" + stopService,
+		"START CHANNEL(MQTT)\n" + stopService + "\nSTOP CHANNEL(MQTT) IGNSTATE(YES)",
+		"START CHANNEL(MQTT)\n" + stopService + "\nDELETE CHANNEL(MQTT) CHLTYPE(MQTT)\n" + fmt.Sprintf(defineChannel, portOf(s.addr)),
+	} {
+		s.MQSC("%s\n"+startService, script)
+		s.wantListening(false)
+	}
 }
