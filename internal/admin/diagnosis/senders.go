@@ -13,6 +13,21 @@ import (
 
 const clusterTransmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
 
+// deviceQueue is the transmission queue from which IBM MQ sends each message to the MQTT client that it names as its queue manager.
+const deviceQueue = "SYSTEM.MQTT.TRANSMIT.QUEUE"
+
+// DeviceRemedy is the advice for messages that IsUnservedDeviceQueue holds.
+const DeviceRemedy = "publish on a topic that the client subscribes to; for a queue manager, name another transmission queue"
+
+// IsUnservedDeviceQueue reports whether a queue is IBM's for puts to one MQTT client, and no channel or application reads it.
+func (e *Examiner) IsUnservedDeviceQueue(name string) bool {
+	if name != deviceQueue {
+		return false
+	}
+	o := e.Manager.Lookup(qmgr.ClassQueue, name)
+	return o != nil && o.Queue != nil && o.Queue.Use().Inputs == 0 && len(e.senders(name, false)) == 0
+}
+
 // NextHop says which queue manager a transmission queue's running channel has reached, or returns "".
 // followed says that the caller shows the rest of the route.
 func (e *Examiner) NextHop(queue, destination string, followed bool) string {
@@ -112,6 +127,13 @@ func (e *Examiner) whyUnsent(q *qmgr.Queue, d *qmgr.Def, more int, admin bool) s
 		if members := WaitingMembers(e.Manager); members != "" {
 			return members
 		}
+	}
+	if e.IsUnservedDeviceQueue(d.Name) {
+		const why = "puts to one MQTT client are not implemented, so its messages stay"
+		if more > 0 { // explain has the remedy on a line of its own
+			return why
+		}
+		return why + "; " + DeviceRemedy
 	}
 	channels := e.senders(d.Name, admin)
 	running := slices.IndexFunc(channels, func(c Channel) bool { return c.Status == "RUNNING" })

@@ -132,7 +132,7 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 	if rc == 0 {
 		x.addNetworkOutlook()
 	}
-	if !req.FollowsRoute && slices.ContainsFunc(x.Destinations, func(d Destination) bool { return d.RemoteQueue != "" && !d.DeadLetter }) {
+	if !req.FollowsRoute && slices.ContainsFunc(x.Destinations, x.leaves) {
 		x.add(outlook, "the message leaves %s, and all of this is about %[1]s alone; --route follows it, and names the queues that "+
 			"would lose it at a restart", m.Name())
 	}
@@ -147,10 +147,21 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 	case x.unsendable:
 		x.add(result, "the put would succeed, but the message is too long for a channel")
 		x.add(remedy, "raise MAXMSGL at both ends of the channel, and restart it")
+	case slices.ContainsFunc(x.Destinations, x.isForOneDevice):
+		x.add(result, "the put would succeed, but no MQTT client would get the message from the transmission queue")
+		x.add(remedy, "%s", diagnosis.DeviceRemedy)
 	default:
 		x.add(result, "the put would succeed")
 	}
 	return &x.Result
+}
+
+func (x *explanation) leaves(d Destination) bool {
+	return d.RemoteQueue != "" && !d.DeadLetter && !x.isForOneDevice(d)
+}
+
+func (x *explanation) isForOneDevice(d Destination) bool {
+	return x.examiner.IsUnservedDeviceQueue(d.Queue)
 }
 
 func (x *explanation) add(stage, format string, args ...any) {
