@@ -24,9 +24,12 @@ var chstatusMonitor = strings.Fields("COMPRATE COMPTIME EXITTIME MONCHL NETTIME 
 func (x *exec) displayChstatus() *attr.Reply {
 	none := command.Failed(mqi.MQRCCF_CHL_STATUS_NOT_FOUND, command.MsgNoChannelStatus, x.c.Name)
 	q := command.Select(x.c, []string{"CHLTYPE", "CONNAME", "CURRENT", "RQMNAME", "SAVED", "STATUS", "SUBSTATE", "XMITQ",
-		"CLIENTID", "CONNECTIONS", "PORT"}, map[string][]string{"MONITOR": chstatusMonitor})
+		"CLIENTID", "CONNECTIONS", "PORT"}, map[string][]string{"MONITOR": chstatusMonitor, "SUMMARY": {"CONNECTIONS", "STATUS"}})
 	chlType := command.ParamOf(x.c, "CHLTYPE")
 	byClient := command.ParamOf(x.c, "CLIENTID") != ""
+	if x.c.Has("SUMMARY") && (byClient || !objdef.Blank(command.ParamOf(x.c, "CONNAME"))) {
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.c.Name, "SUMMARY shows channels, so it excludes CLIENTID and CONNAME")
+	}
 	if byClient {
 		q.Always = append(q.Always, "MCAUSER", "MSGRCVD", "MSGSNT")
 	}

@@ -120,7 +120,7 @@ var selectors = []string{"TYPE", "CHLTYPE", "AUTHTYPE", "SUBID"}
 // inquiry takes the parameters that only inquiries have. It reports whether p was one.
 func (b *builder) inquiry(p *mqi.CFParam) (bool, error) {
 	switch {
-	case p.ID == attrLists[b.cmd.Object] && p.ID != 0:
+	case p.ID == attrLists[b.cmd.Object] && p.ID != 0, p.ID == mqi.MQIACH_CHANNEL_SUMMARY_ATTRS && b.cmd.Object == "CHSTATUS":
 		return true, b.attributes(p)
 	case p.ID == mqi.MQIACH_CHANNEL_INSTANCE_TYPE && b.cmd.Object == "CHSTATUS":
 		word, ok := instanceTypes[p.Int()]

@@ -1079,66 +1079,72 @@ var enum166 = []EnumVal{
 }
 
 var enum167 = []EnumVal{
+	{Word: "MQTTV311", Const: "MQPROTO_MQTTV311", Num: mqi.MQPROTO_MQTTV311, HasNum: true},
+	{Word: "MQTTV3", Const: "MQPROTO_MQTTV3", Num: mqi.MQPROTO_MQTTV3, HasNum: true},
+	{Word: "HTTP", Const: "MQPROTO_HTTP", Num: mqi.MQPROTO_HTTP, HasNum: true},
+}
+
+var enum168 = []EnumVal{
 	{Word: "TOPIC", Const: "MQIACF_TOPIC_STATUS", Num: mqi.MQIACF_TOPIC_STATUS, HasNum: true},
 	{Word: "SUB", Const: "MQIACF_TOPIC_SUB", Num: mqi.MQIACF_TOPIC_SUB, HasNum: true},
 	{Word: "PUB", Const: "MQIACF_TOPIC_PUB", Num: mqi.MQIACF_TOPIC_PUB, HasNum: true},
 }
 
-var enum168 = []EnumVal{
+var enum169 = []EnumVal{
 	{Word: "DIRECT", Const: "MQCLROUTE_DIRECT", Num: mqi.MQCLROUTE_DIRECT, HasNum: true},
 	{Word: "TOPICHOST", Const: "MQCLROUTE_TOPIC_HOST", Num: mqi.MQCLROUTE_TOPIC_HOST, HasNum: true},
 	{Word: "NONE", Const: "MQCLROUTE_NONE", Num: mqi.MQCLROUTE_NONE, HasNum: true},
 }
 
-var enum169 = []EnumVal{
+var enum170 = []EnumVal{
 	{Word: "YES", Const: "MQSUB_DURABLE_ALLOWED", Num: mqi.MQSUB_DURABLE_ALLOWED, HasNum: true},
 	{Word: "NO", Const: "MQSUB_DURABLE_INHIBITED", Num: mqi.MQSUB_DURABLE_INHIBITED, HasNum: true},
 }
 
-var enum170 = []EnumVal{
+var enum171 = []EnumVal{
 	{Word: "ENABLED", Const: "MQTA_PUB_ALLOWED", Num: mqi.MQTA_PUB_ALLOWED, HasNum: true},
 	{Word: "DISABLED", Const: "MQTA_PUB_INHIBITED", Num: mqi.MQTA_PUB_INHIBITED, HasNum: true},
 }
 
-var enum171 = []EnumVal{
+var enum172 = []EnumVal{
 	{Word: "ENABLED", Const: "MQTA_SUB_ALLOWED", Num: mqi.MQTA_SUB_ALLOWED, HasNum: true},
 	{Word: "DISABLED", Const: "MQTA_SUB_INHIBITED", Num: mqi.MQTA_SUB_INHIBITED, HasNum: true},
 }
 
-var enum172 = []EnumVal{
+var enum173 = []EnumVal{
 	{Word: "ALL", Const: "MQDLV_ALL", Num: mqi.MQDLV_ALL, HasNum: true},
 	{Word: "ALLAVAIL", Const: "MQDLV_ALL_AVAIL", Num: mqi.MQDLV_ALL_AVAIL, HasNum: true},
 	{Word: "ALLDUR", Const: "MQDLV_ALL_DUR", Num: mqi.MQDLV_ALL_DUR, HasNum: true},
 }
 
-var enum173 = []EnumVal{
+var enum174 = []EnumVal{
 	{Word: "ENABLED", Const: "MQMC_ENABLED", Num: mqi.MQMC_ENABLED, HasNum: true},
 	{Word: "DISABLED", Const: "MQMC_DISABLED", Num: mqi.MQMC_DISABLED, HasNum: true},
 	{Word: "ONLY", Const: "MQMC_ONLY", Num: mqi.MQMC_ONLY, HasNum: true},
 }
 
-var enum174 = []EnumVal{
+var enum175 = []EnumVal{
 	{Word: "ALL", Const: "MQSCOPE_ALL", Num: mqi.MQSCOPE_ALL, HasNum: true},
 	{Word: "QMGR", Const: "MQSCOPE_QMGR", Num: mqi.MQSCOPE_QMGR, HasNum: true},
 }
 
-var enum175 = []EnumVal{
+var enum176 = []EnumVal{
 	{Word: "NO", Const: "MQUSEDLQ_NO", Num: mqi.MQUSEDLQ_NO, HasNum: true},
 	{Word: "YES", Const: "MQUSEDLQ_YES", Num: mqi.MQUSEDLQ_YES, HasNum: true},
 }
 
-var enum176 = []EnumVal{
+var enum177 = []EnumVal{
 	{Word: "YES", Const: "MQSUB_DURABLE_YES", Num: mqi.MQSUB_DURABLE_YES, HasNum: true},
 	{Word: "NO", Const: "MQSUB_DURABLE_NO", Num: mqi.MQSUB_DURABLE_NO, HasNum: true},
 }
 
-var enum177 = []EnumVal{
+var enum178 = []EnumVal{
 	{Word: "ADMIN", Const: "MQSUBTYPE_ADMIN", Num: mqi.MQSUBTYPE_ADMIN, HasNum: true},
 	{Word: "API", Const: "MQSUBTYPE_API", Num: mqi.MQSUBTYPE_API, HasNum: true},
 	{Word: "PROXY", Const: "MQSUBTYPE_PROXY", Num: mqi.MQSUBTYPE_PROXY, HasNum: true},
 }
 
-var enum178 = []EnumVal{
+var enum179 = []EnumVal{
 	{Word: "ADMIN", Const: "MQSUBTYPE_ADMIN", Num: mqi.MQSUBTYPE_ADMIN, HasNum: true},
 	{Word: "API", Const: "MQSUBTYPE_API", Num: mqi.MQSUBTYPE_API, HasNum: true},
 	{Word: "PROXY", Const: "MQSUBTYPE_PROXY", Num: mqi.MQSUBTYPE_PROXY, HasNum: true},
@@ -1146,14 +1152,14 @@ var enum178 = []EnumVal{
 	{Word: "ALL", Const: "MQSUBTYPE_ALL", Num: mqi.MQSUBTYPE_ALL, HasNum: true, ShowOnly: true},
 }
 
-var enum179 = []EnumVal{
+var enum180 = []EnumVal{
 	{Word: "ALL", Const: "MQPSST_ALL", Num: mqi.MQPSST_ALL, HasNum: true},
 	{Word: "LOCAL", Const: "MQPSST_LOCAL", Num: mqi.MQPSST_LOCAL, HasNum: true},
 	{Word: "PARENT", Const: "MQPSST_PARENT", Num: mqi.MQPSST_PARENT, HasNum: true},
 	{Word: "CHILD", Const: "MQPSST_CHILD", Num: mqi.MQPSST_CHILD, HasNum: true},
 }
 
-var enum180 = []EnumVal{
+var enum181 = []EnumVal{
 	{Word: "ACTIVE", Const: "MQPS_STATUS_ACTIVE", Num: mqi.MQPS_STATUS_ACTIVE, HasNum: true},
 	{Word: "COMPAT", Const: "MQPS_STATUS_COMPAT", Num: mqi.MQPS_STATUS_COMPAT, HasNum: true},
 	{Word: "ERROR", Const: "MQPS_STATUS_ERROR", Num: mqi.MQPS_STATUS_ERROR, HasNum: true},
@@ -1163,24 +1169,24 @@ var enum180 = []EnumVal{
 	{Word: "REFUSED", Const: "MQPS_STATUS_REFUSED", Num: mqi.MQPS_STATUS_REFUSED, HasNum: true},
 }
 
-var enum181 = []EnumVal{
+var enum182 = []EnumVal{
 	{Word: "QMGR", Const: "MQIACF_Q_MGR_STATUS_INFO_Q_MGR", Num: mqi.MQIACF_Q_MGR_STATUS_INFO_Q_MGR, HasNum: true},
 	{Word: "NATIVEHA", Const: "MQIACF_Q_MGR_STATUS_INFO_NHA", Num: mqi.MQIACF_Q_MGR_STATUS_INFO_NHA, HasNum: true},
 }
 
-var enum182 = []EnumVal{
+var enum183 = []EnumVal{
 	{Word: "STARTING", Const: "MQQMSTA_STARTING", Num: mqi.MQQMSTA_STARTING, HasNum: true},
 	{Word: "RUNNING", Const: "MQQMSTA_RUNNING", Num: mqi.MQQMSTA_RUNNING, HasNum: true},
 	{Word: "QUIESCING", Const: "MQQMSTA_QUIESCING", Num: mqi.MQQMSTA_QUIESCING, HasNum: true},
 	{Word: "STANDBY", Const: "MQQMSTA_STANDBY", Num: mqi.MQQMSTA_STANDBY, HasNum: true},
 }
 
-var enum183 = []EnumVal{
+var enum184 = []EnumVal{
 	{Word: "NONE", Const: "MQAUTOCLUS_TYPE_NONE", Num: mqi.MQAUTOCLUS_TYPE_NONE, HasNum: true},
 	{Word: "UNIFORM", Const: "MQAUTOCLUS_TYPE_UNIFORM", Num: mqi.MQAUTOCLUS_TYPE_UNIFORM, HasNum: true},
 }
 
-var enum184 = []EnumVal{
+var enum185 = []EnumVal{
 	{Word: "RUNNING", Const: "MQSVC_STATUS_RUNNING", Num: mqi.MQSVC_STATUS_RUNNING, HasNum: true},
 	{Word: "STOPPED", Const: "MQSVC_STATUS_STOPPED", Num: mqi.MQSVC_STATUS_STOPPED, HasNum: true},
 	{Word: "STARTING", Const: "MQSVC_STATUS_STARTING", Num: mqi.MQSVC_STATUS_STARTING, HasNum: true},
@@ -1188,11 +1194,11 @@ var enum184 = []EnumVal{
 	{Word: "RETRYING", Const: "MQSVC_STATUS_RETRYING", Num: mqi.MQSVC_STATUS_RETRYING, HasNum: true},
 }
 
-var enum185 = []EnumVal{
+var enum186 = []EnumVal{
 	{Word: "SHARED"},
 }
 
-var enum186 = []EnumVal{
+var enum187 = []EnumVal{
 	{Word: "NOTCONFIG", Const: "MQNHAGRPROLE_NOT_CONFIGURED", Num: mqi.MQNHAGRPROLE_NOT_CONFIGURED, HasNum: true},
 	{Word: "LIVE", Const: "MQNHAGRPROLE_LIVE", Num: mqi.MQNHAGRPROLE_LIVE, HasNum: true},
 	{Word: "RECOVERY", Const: "MQNHAGRPROLE_RECOVERY", Num: mqi.MQNHAGRPROLE_RECOVERY, HasNum: true},
@@ -1201,35 +1207,35 @@ var enum186 = []EnumVal{
 	{Word: "PENDRECOV", Const: "MQNHAGRPROLE_PENDING_RECOVERY", Num: mqi.MQNHAGRPROLE_PENDING_RECOVERY, HasNum: true},
 }
 
-var enum187 = []EnumVal{
+var enum188 = []EnumVal{
 	{Word: "INACTIVE", Const: "MQLDAPC_INACTIVE", Num: mqi.MQLDAPC_INACTIVE, HasNum: true},
 	{Word: "CONNECTED", Const: "MQLDAPC_CONNECTED", Num: mqi.MQLDAPC_CONNECTED, HasNum: true},
 	{Word: "ERROR", Const: "MQLDAPC_ERROR", Num: mqi.MQLDAPC_ERROR, HasNum: true},
 }
 
-var enum188 = []EnumVal{
+var enum189 = []EnumVal{
 	{Word: "CIRCULAR", Const: "MQLOGTYPE_CIRCULAR", Num: mqi.MQLOGTYPE_CIRCULAR, HasNum: true},
 	{Word: "LINEAR", Const: "MQLOGTYPE_LINEAR", Num: mqi.MQLOGTYPE_LINEAR, HasNum: true},
 	{Word: "REPLICATED", Const: "MQLOGTYPE_REPLICATED", Num: mqi.MQLOGTYPE_REPLICATED, HasNum: true},
 }
 
-var enum189 = []EnumVal{
+var enum190 = []EnumVal{
 	{Word: "NOPERMIT", Const: "MQSTDBY_NOT_PERMITTED", Num: mqi.MQSTDBY_NOT_PERMITTED, HasNum: true},
 	{Word: "PERMIT", Const: "MQSTDBY_PERMITTED", Num: mqi.MQSTDBY_PERMITTED, HasNum: true},
 }
 
-var enum190 = []EnumVal{
+var enum191 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQNHAROLE_UNKNOWN", Num: mqi.MQNHAROLE_UNKNOWN, HasNum: true},
 	{Word: "ACTIVE", Const: "MQNHAROLE_ACTIVE", Num: mqi.MQNHAROLE_ACTIVE, HasNum: true},
 	{Word: "REPLICA", Const: "MQNHAROLE_REPLICA", Num: mqi.MQNHAROLE_REPLICA, HasNum: true},
 }
 
-var enum191 = []EnumVal{
+var enum192 = []EnumVal{
 	{Word: "NO", Const: "MQNHACONNACTV_NO", Num: mqi.MQNHACONNACTV_NO, HasNum: true},
 	{Word: "YES", Const: "MQNHACONNACTV_YES", Num: mqi.MQNHACONNACTV_YES, HasNum: true},
 }
 
-var enum192 = []EnumVal{
+var enum193 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQNHASTATUS_UNKNOWN", Num: mqi.MQNHASTATUS_UNKNOWN, HasNum: true},
 	{Word: "NORMAL", Const: "MQNHASTATUS_NORMAL", Num: mqi.MQNHASTATUS_NORMAL, HasNum: true},
 	{Word: "CHECKING", Const: "MQNHASTATUS_CHECKING", Num: mqi.MQNHASTATUS_CHECKING, HasNum: true},
@@ -1239,23 +1245,23 @@ var enum192 = []EnumVal{
 	{Word: "DISCONNECTED", Const: "MQNHASTATUS_DISCONNECTED", Num: mqi.MQNHASTATUS_DISCONNECTED, HasNum: true},
 }
 
-var enum193 = []EnumVal{
+var enum194 = []EnumVal{
 	{Word: "NO", Const: "MQNHAINSYNC_NO", Num: mqi.MQNHAINSYNC_NO, HasNum: true},
 	{Word: "YES", Const: "MQNHAINSYNC_YES", Num: mqi.MQNHAINSYNC_YES, HasNum: true},
 }
 
-var enum194 = []EnumVal{
+var enum195 = []EnumVal{
 	{Word: "ALL", Const: "MQNHATYPE_ALL", Num: mqi.MQNHATYPE_ALL, HasNum: true},
 	{Word: "INSTANCE", Const: "MQNHATYPE_INSTANCE", Num: mqi.MQNHATYPE_INSTANCE, HasNum: true},
 	{Word: "GROUP", Const: "MQNHATYPE_GROUP", Num: mqi.MQNHATYPE_GROUP, HasNum: true},
 }
 
-var enum195 = []EnumVal{
+var enum196 = []EnumVal{
 	{Word: "NO", Const: "MQNHACONNGRP_NO", Num: mqi.MQNHACONNGRP_NO, HasNum: true},
 	{Word: "YES", Const: "MQNHACONNGRP_YES", Num: mqi.MQNHACONNGRP_YES, HasNum: true},
 }
 
-var enum196 = []EnumVal{
+var enum197 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQNHASTATUS_UNKNOWN", Num: mqi.MQNHASTATUS_UNKNOWN, HasNum: true},
 	{Word: "NORMAL", Const: "MQNHASTATUS_NORMAL", Num: mqi.MQNHASTATUS_NORMAL, HasNum: true},
 	{Word: "SYNCHRONIZING", Const: "MQNHASTATUS_SYNCHRONIZING", Num: mqi.MQNHASTATUS_SYNCHRONIZING, HasNum: true},
@@ -1264,33 +1270,33 @@ var enum196 = []EnumVal{
 	{Word: "PARTITIONED", Const: "MQNHASTATUS_PARTITIONED", Num: mqi.MQNHASTATUS_PARTITIONED, HasNum: true},
 }
 
-var enum197 = []EnumVal{
+var enum198 = []EnumVal{
 	{Word: "STARTING", Const: "MQSVC_STATUS_STARTING", Num: mqi.MQSVC_STATUS_STARTING, HasNum: true},
 	{Word: "RUNNING", Const: "MQSVC_STATUS_RUNNING", Num: mqi.MQSVC_STATUS_RUNNING, HasNum: true},
 	{Word: "STOPPING", Const: "MQSVC_STATUS_STOPPING", Num: mqi.MQSVC_STATUS_STOPPING, HasNum: true},
 }
 
-var enum198 = []EnumVal{
+var enum199 = []EnumVal{
 	{Word: "TCP", Const: "MQXPT_TCP", Num: mqi.MQXPT_TCP, HasNum: true},
 	{Word: "LU62", Const: "MQXPT_LU62", Num: mqi.MQXPT_LU62, HasNum: true},
 	{Word: "NETBIOS", Const: "MQXPT_NETBIOS", Num: mqi.MQXPT_NETBIOS, HasNum: true},
 	{Word: "SPX", Const: "MQXPT_SPX", Num: mqi.MQXPT_SPX, HasNum: true},
 }
 
-var enum199 = []EnumVal{
+var enum200 = []EnumVal{
 	{Word: "RUNNING", Const: "MQSVC_STATUS_RUNNING", Num: mqi.MQSVC_STATUS_RUNNING, HasNum: true},
 	{Word: "STARTING", Const: "MQSVC_STATUS_STARTING", Num: mqi.MQSVC_STATUS_STARTING, HasNum: true},
 	{Word: "STOPPING", Const: "MQSVC_STATUS_STOPPING", Num: mqi.MQSVC_STATUS_STOPPING, HasNum: true},
 }
 
-var enum200 = []EnumVal{
+var enum201 = []EnumVal{
 	{Word: "CONN", Const: "MQIACF_CONN_INFO_CONN", Num: mqi.MQIACF_CONN_INFO_CONN, HasNum: true},
 	{Word: "HANDLE", Const: "MQIACF_CONN_INFO_HANDLE", Num: mqi.MQIACF_CONN_INFO_HANDLE, HasNum: true},
 	{Word: "ALL", Const: "MQIACF_CONN_INFO_ALL", Num: mqi.MQIACF_CONN_INFO_ALL, HasNum: true},
 	{Word: "*"},
 }
 
-var enum201 = []EnumVal{
+var enum202 = []EnumVal{
 	{Word: "BATCH", Const: "MQAT_BATCH", Num: mqi.MQAT_BATCH, HasNum: true},
 	{Word: "CHINIT", Const: "MQAT_CHANNEL_INITIATOR", Num: mqi.MQAT_CHANNEL_INITIATOR, HasNum: true},
 	{Word: "CICS", Const: "MQAT_CICS", Num: mqi.MQAT_CICS, HasNum: true},
@@ -1303,7 +1309,7 @@ var enum201 = []EnumVal{
 	{Word: "USER", Const: "MQAT_USER", Num: mqi.MQAT_USER, HasNum: true},
 }
 
-var enum202 = []EnumVal{
+var enum203 = []EnumVal{
 	{Word: "NONE", Const: "MQAS_NONE", Num: mqi.MQAS_NONE, HasNum: true},
 	{Word: "STARTED", Const: "MQAS_STARTED", Num: mqi.MQAS_STARTED, HasNum: true},
 	{Word: "STARTWAIT", Const: "MQAS_START_WAIT", Num: mqi.MQAS_START_WAIT, HasNum: true},
@@ -1314,7 +1320,7 @@ var enum202 = []EnumVal{
 	{Word: "INACTIVE", Const: "MQAS_INACTIVE", Num: mqi.MQAS_INACTIVE, HasNum: true},
 }
 
-var enum203 = []EnumVal{
+var enum204 = []EnumVal{
 	{Word: "QUEUE", Const: "MQOT_Q", Num: mqi.MQOT_Q, HasNum: true},
 	{Word: "QMGR", Const: "MQOT_Q_MGR", Num: mqi.MQOT_Q_MGR, HasNum: true},
 	{Word: "PROCESS", Const: "MQOT_PROCESS", Num: mqi.MQOT_PROCESS, HasNum: true},
@@ -1325,92 +1331,92 @@ var enum203 = []EnumVal{
 	{Word: "STGCLASS", Const: "MQOT_STORAGE_CLASS", Num: mqi.MQOT_STORAGE_CLASS, HasNum: true},
 }
 
-var enum204 = []EnumVal{
+var enum205 = []EnumVal{
 	{Word: "NO", Const: "MQREADA_NO", Num: mqi.MQREADA_NO, HasNum: true},
 	{Word: "YES", Const: "MQREADA_YES", Num: mqi.MQREADA_YES, HasNum: true},
 	{Word: "INHIBITED", Const: "MQREADA_INHIBITED", Num: mqi.MQREADA_INHIBITED, HasNum: true},
 	{Word: "BACKLOG", Const: "MQREADA_BACKLOG", Num: mqi.MQREADA_BACKLOG, HasNum: true},
 }
 
-var enum205 = []EnumVal{
+var enum206 = []EnumVal{
 	{Word: "NONE", Const: "MQUOWST_NONE", Num: mqi.MQUOWST_NONE, HasNum: true},
 	{Word: "ACTIVE", Const: "MQUOWST_ACTIVE", Num: mqi.MQUOWST_ACTIVE, HasNum: true},
 	{Word: "PREPARED", Const: "MQUOWST_PREPARED", Num: mqi.MQUOWST_PREPARED, HasNum: true},
 	{Word: "UNRESOLVED", Const: "MQUOWST_UNRESOLVED", Num: mqi.MQUOWST_UNRESOLVED, HasNum: true},
 }
 
-var enum206 = []EnumVal{
+var enum207 = []EnumVal{
 	{Word: "CLUSSDR", Const: "MQQMDT_EXPLICIT_CLUSTER_SENDER", Num: mqi.MQQMDT_EXPLICIT_CLUSTER_SENDER, HasNum: true},
 	{Word: "CLUSSDRA", Const: "MQQMDT_AUTO_CLUSTER_SENDER", Num: mqi.MQQMDT_AUTO_CLUSTER_SENDER, HasNum: true},
 	{Word: "CLUSSDRB", Const: "MQQMDT_AUTO_EXP_CLUSTER_SENDER", Num: mqi.MQQMDT_AUTO_EXP_CLUSTER_SENDER, HasNum: true},
 	{Word: "CLUSRCVR", Const: "MQQMDT_CLUSTER_RECEIVER", Num: mqi.MQQMDT_CLUSTER_RECEIVER, HasNum: true},
 }
 
-var enum207 = []EnumVal{
+var enum208 = []EnumVal{
 	{Word: "REPOS", Const: "MQQMT_REPOSITORY", Num: mqi.MQQMT_REPOSITORY, HasNum: true},
 	{Word: "NORMAL", Const: "MQQMT_NORMAL", Num: mqi.MQQMT_NORMAL, HasNum: true},
 }
 
-var enum208 = []EnumVal{
+var enum209 = []EnumVal{
 	{Word: "NO", Const: "MQSUS_NO", Num: mqi.MQSUS_NO, HasNum: true},
 	{Word: "YES", Const: "MQSUS_YES", Num: mqi.MQSUS_YES, HasNum: true},
 }
 
-var enum209 = []EnumVal{
+var enum210 = []EnumVal{
 	{Word: "NO", Const: "MQCDC_NO_SENDER_CONVERSION", Num: mqi.MQCDC_NO_SENDER_CONVERSION, HasNum: true},
 	{Word: "YES", Const: "MQCDC_SENDER_CONVERSION", Num: mqi.MQCDC_SENDER_CONVERSION, HasNum: true},
 }
 
-var enum210 = []EnumVal{
+var enum211 = []EnumVal{
 	{Word: "AUTO", Const: "MQKAI_AUTO", Num: mqi.MQKAI_AUTO, HasNum: true},
 }
 
-var enum211 = []EnumVal{
+var enum212 = []EnumVal{
 	{Word: "PROCESS", Const: "MQMCAT_PROCESS", Num: mqi.MQMCAT_PROCESS, HasNum: true},
 	{Word: "THREAD", Const: "MQMCAT_THREAD", Num: mqi.MQMCAT_THREAD, HasNum: true},
 }
 
-var enum212 = []EnumVal{
+var enum213 = []EnumVal{
 	{Word: "FAST", Const: "MQNPMS_FAST", Num: mqi.MQNPMS_FAST, HasNum: true},
 	{Word: "NORMAL", Const: "MQNPMS_NORMAL", Num: mqi.MQNPMS_NORMAL, HasNum: true},
 }
 
-var enum213 = []EnumVal{
+var enum214 = []EnumVal{
 	{Word: "COMPAT", Const: "MQPROP_COMPATIBILITY", Num: mqi.MQPROP_COMPATIBILITY, HasNum: true},
 	{Word: "NONE", Const: "MQPROP_NONE", Num: mqi.MQPROP_NONE, HasNum: true},
 	{Word: "ALL", Const: "MQPROP_ALL", Num: mqi.MQPROP_ALL, HasNum: true},
 }
 
-var enum214 = []EnumVal{
+var enum215 = []EnumVal{
 	{Word: "DEF", Const: "MQPA_DEFAULT", Num: mqi.MQPA_DEFAULT, HasNum: true},
 	{Word: "CTX", Const: "MQPA_CONTEXT", Num: mqi.MQPA_CONTEXT, HasNum: true},
 	{Word: "ONLYMCA", Const: "MQPA_ONLY_MCA", Num: mqi.MQPA_ONLY_MCA, HasNum: true},
 	{Word: "ALTMCA", Const: "MQPA_ALTERNATE_OR_MCA", Num: mqi.MQPA_ALTERNATE_OR_MCA, HasNum: true},
 }
 
-var enum215 = []EnumVal{
+var enum216 = []EnumVal{
 	{Word: "REQUIRED", Const: "MQSCA_REQUIRED", Num: mqi.MQSCA_REQUIRED, HasNum: true},
 	{Word: "OPTIONAL", Const: "MQSCA_OPTIONAL", Num: mqi.MQSCA_OPTIONAL, HasNum: true},
 }
 
-var enum216 = []EnumVal{
+var enum217 = []EnumVal{
 	{Word: "YES", Const: "MQUSEDLQ_YES", Num: mqi.MQUSEDLQ_YES, HasNum: true},
 	{Word: "NO", Const: "MQUSEDLQ_NO", Num: mqi.MQUSEDLQ_NO, HasNum: true},
 }
 
-var enum217 = []EnumVal{
+var enum218 = []EnumVal{
 	{Word: "SUMMARY", Const: "MQIACF_CF_STATUS_SUMMARY", Num: mqi.MQIACF_CF_STATUS_SUMMARY, HasNum: true},
 	{Word: "CONNECT", Const: "MQIACF_CF_STATUS_CONNECT", Num: mqi.MQIACF_CF_STATUS_CONNECT, HasNum: true},
 	{Word: "BACKUP", Const: "MQIACF_CF_STATUS_BACKUP", Num: mqi.MQIACF_CF_STATUS_BACKUP, HasNum: true},
 	{Word: "SMDS", Const: "MQIACF_CF_STATUS_SMDS", Num: mqi.MQIACF_CF_STATUS_SMDS, HasNum: true},
 }
 
-var enum218 = []EnumVal{
+var enum219 = []EnumVal{
 	{Word: "ADMIN", Const: "MQCFTYPE_ADMIN", Num: mqi.MQCFTYPE_ADMIN, HasNum: true},
 	{Word: "APPL", Const: "MQCFTYPE_APPL", Num: mqi.MQCFTYPE_APPL, HasNum: true},
 }
 
-var enum219 = []EnumVal{
+var enum220 = []EnumVal{
 	{Word: "ACTIVE", Const: "MQCFSTATUS_ACTIVE", Num: mqi.MQCFSTATUS_ACTIVE, HasNum: true},
 	{Word: "FAILED", Const: "MQCFSTATUS_FAILED", Num: mqi.MQCFSTATUS_FAILED, HasNum: true},
 	{Word: "NOTFOUND", Const: "MQCFSTATUS_NOT_FOUND", Num: mqi.MQCFSTATUS_NOT_FOUND, HasNum: true},
@@ -1419,38 +1425,38 @@ var enum219 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQCFSTATUS_UNKNOWN", Num: mqi.MQCFSTATUS_UNKNOWN, HasNum: true},
 }
 
-var enum220 = []EnumVal{
+var enum221 = []EnumVal{
 	{Word: "NONE", Const: "MQCFOFFLD_NONE", Num: mqi.MQCFOFFLD_NONE, HasNum: true},
 	{Word: "SMDS", Const: "MQCFOFFLD_SMDS", Num: mqi.MQCFOFFLD_SMDS, HasNum: true},
 	{Word: "DB2", Const: "MQCFOFFLD_DB2", Num: mqi.MQCFOFFLD_DB2, HasNum: true},
 	{Word: "BOTH", Const: "MQCFOFFLD_BOTH", Num: mqi.MQCFOFFLD_BOTH, HasNum: true},
 }
 
-var enum221 = []EnumVal{
+var enum222 = []EnumVal{
 	{Word: "ENABLED", Const: "MQCFACCESS_ENABLED", Num: mqi.MQCFACCESS_ENABLED, HasNum: true},
 	{Word: "SUSPENDED", Const: "MQCFACCESS_SUSPENDED", Num: mqi.MQCFACCESS_SUSPENDED, HasNum: true},
 	{Word: "DISABLED", Const: "MQCFACCESS_DISABLED", Num: mqi.MQCFACCESS_DISABLED, HasNum: true},
 }
 
-var enum222 = []EnumVal{
+var enum223 = []EnumVal{
 	{Word: "APPL", Const: "MQIACF_APPL_INFO_APPL", Num: mqi.MQIACF_APPL_INFO_APPL, HasNum: true},
 	{Word: "QMGR", Const: "MQIACF_APPL_INFO_QMGR", Num: mqi.MQIACF_APPL_INFO_QMGR, HasNum: true},
 	{Word: "LOCAL", Const: "MQIACF_APPL_INFO_LOCAL", Num: mqi.MQIACF_APPL_INFO_LOCAL, HasNum: true},
 }
 
-var enum223 = []EnumVal{
+var enum224 = []EnumVal{
 	{Word: "YES", Const: "MQACTIVE_YES", Num: mqi.MQACTIVE_YES, HasNum: true},
 	{Word: "NO", Const: "MQACTIVE_NO", Num: mqi.MQACTIVE_NO, HasNum: true},
 }
 
-var enum224 = []EnumVal{
+var enum225 = []EnumVal{
 	{Word: "YES", Const: "MQBALANCED_YES", Num: mqi.MQBALANCED_YES, HasNum: true},
 	{Word: "NO", Const: "MQBALANCED_NO", Num: mqi.MQBALANCED_NO, HasNum: true},
 	{Word: "NOTAPPL", Const: "MQBALANCED_NOT_APPLICABLE", Num: mqi.MQBALANCED_NOT_APPLICABLE, HasNum: true},
 	{Word: "UNKNOWN", Const: "MQBALANCED_UNKNOWN", Num: mqi.MQBALANCED_UNKNOWN, HasNum: true},
 }
 
-var enum225 = []EnumVal{
+var enum226 = []EnumVal{
 	{Word: "NOTAPPL", Const: "MQBALSTATE_NOT_APPLICABLE", Num: mqi.MQBALSTATE_NOT_APPLICABLE, HasNum: true},
 	{Word: "LOW", Const: "MQBALSTATE_LOW", Num: mqi.MQBALSTATE_LOW, HasNum: true},
 	{Word: "OK", Const: "MQBALSTATE_OK", Num: mqi.MQBALSTATE_OK, HasNum: true},
@@ -1458,13 +1464,13 @@ var enum225 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQBALSTATE_UNKNOWN", Num: mqi.MQBALSTATE_UNKNOWN, HasNum: true},
 }
 
-var enum226 = []EnumVal{
+var enum227 = []EnumVal{
 	{Word: "SIMPLE", Const: "MQBNO_BALTYPE_SIMPLE", Num: mqi.MQBNO_BALTYPE_SIMPLE, HasNum: true},
 	{Word: "REQREP", Const: "MQBNO_BALTYPE_REQREP", Num: mqi.MQBNO_BALTYPE_REQREP, HasNum: true},
 	{Word: "RAMANAGED", Const: "MQBNO_BALTYPE_RA_MANAGED", Num: mqi.MQBNO_BALTYPE_RA_MANAGED, HasNum: true},
 }
 
-var enum227 = []EnumVal{
+var enum228 = []EnumVal{
 	{Word: "NONE", Const: "MQIMMREASON_NONE", Num: mqi.MQIMMREASON_NONE, HasNum: true},
 	{Word: "NOTCLIENT", Const: "MQIMMREASON_NOT_CLIENT", Num: mqi.MQIMMREASON_NOT_CLIENT, HasNum: true},
 	{Word: "NOTRECONN", Const: "MQIMMREASON_NOT_RECONNECTABLE", Num: mqi.MQIMMREASON_NOT_RECONNECTABLE, HasNum: true},
@@ -1475,12 +1481,12 @@ var enum227 = []EnumVal{
 	{Word: "NOREDIR", Const: "MQIMMREASON_NO_REDIRECT", Num: mqi.MQIMMREASON_NO_REDIRECT, HasNum: true},
 }
 
-var enum228 = []EnumVal{
+var enum229 = []EnumVal{
 	{Word: "NO", Const: "MQAPPL_IMMOVABLE", Num: mqi.MQAPPL_IMMOVABLE, HasNum: true},
 	{Word: "YES", Const: "MQAPPL_MOVABLE", Num: mqi.MQAPPL_MOVABLE, HasNum: true},
 }
 
-var enum229 = []EnumVal{
+var enum230 = []EnumVal{
 	{Word: "SDR", Const: "MQCHT_SENDER", Num: mqi.MQCHT_SENDER, HasNum: true},
 	{Word: "SVR", Const: "MQCHT_SERVER", Num: mqi.MQCHT_SERVER, HasNum: true},
 	{Word: "RCVR", Const: "MQCHT_RECEIVER", Num: mqi.MQCHT_RECEIVER, HasNum: true},
@@ -1494,26 +1500,20 @@ var enum229 = []EnumVal{
 	{Word: "ALL", Const: "MQCHT_ALL", Num: mqi.MQCHT_ALL, HasNum: true, ShowOnly: true},
 }
 
-var enum230 = []EnumVal{
+var enum231 = []EnumVal{
 	{Word: "NO", Const: "MQCHRR_RESET_NOT_REQUESTED", Num: mqi.MQCHRR_RESET_NOT_REQUESTED, HasNum: true},
 }
 
-var enum231 = []EnumVal{
+var enum232 = []EnumVal{
 	{Word: "PREFERRED", Const: "MQCAFTY_PREFERRED", Num: mqi.MQCAFTY_PREFERRED, HasNum: true},
 	{Word: "NONE", Const: "MQCAFTY_NONE", Num: mqi.MQCAFTY_NONE, HasNum: true},
 }
 
-var enum232 = []EnumVal{
+var enum233 = []EnumVal{
 	{Word: "NO", Const: "MQRCN_NO", Num: mqi.MQRCN_NO, HasNum: true},
 	{Word: "YES", Const: "MQRCN_YES", Num: mqi.MQRCN_YES, HasNum: true},
 	{Word: "QMGR", Const: "MQRCN_Q_MGR", Num: mqi.MQRCN_Q_MGR, HasNum: true},
 	{Word: "DISABLED", Const: "MQRCN_DISABLED", Num: mqi.MQRCN_DISABLED, HasNum: true},
-}
-
-var enum233 = []EnumVal{
-	{Word: "MQTTV311", Const: "MQPROTO_MQTTV311", Num: mqi.MQPROTO_MQTTV311, HasNum: true},
-	{Word: "MQTTV3", Const: "MQPROTO_MQTTV3", Num: mqi.MQPROTO_MQTTV3, HasNum: true},
-	{Word: "HTTP", Const: "MQPROTO_HTTP", Num: mqi.MQPROTO_HTTP, HasNum: true},
 }
 
 var enum234 = []EnumVal{
@@ -2720,6 +2720,17 @@ var attrs21 = []Attr{
 	{Name: "MAXSHCNV", Type: TInt, Scope: "c", Doc: "negotiated max sharing conversations", Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_MAX_SHARING_CONVS", ID: mqi.MQIACH_MAX_SHARING_CONVS},
 	{Name: "RVERSION", Type: TString, Scope: "c", Doc: "VVRRMMFF of partner", MaxLen: 8, Display: Yes, PCF: "MQCACH_REMOTE_VERSION", ID: mqi.MQCACH_REMOTE_VERSION},
 	{Name: "RPRODUCT", Type: TString, Scope: "c", Doc: "MQJB (JMS client), MQJM, MQCC (C client), MQNM (.NET managed), MQMM (qmgr), ...", MaxLen: 4, Display: Yes, PCF: "MQCACH_REMOTE_PRODUCT", ID: mqi.MQCACH_REMOTE_PRODUCT},
+	{Name: "CLNTUSER", Type: TString, MaxLen: 1024, Display: Yes, PCF: "MQCACH_CLIENT_USER_ID", ID: mqi.MQCACH_CLIENT_USER_ID},
+	{Name: "KAINT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "INDOUBTIN", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_IN_DOUBT_IN", ID: mqi.MQIACH_IN_DOUBT_IN},
+	{Name: "INDOUBTOUT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_IN_DOUBT_OUT", ID: mqi.MQIACH_IN_DOUBT_OUT},
+	{Name: "PENDING", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_PENDING_OUT", ID: mqi.MQIACH_PENDING_OUT},
+	{Name: "PROTOCOL", Type: TEnum, Enum: enum167, Display: Yes, PCF: "MQIACH_PROTOCOL", ID: mqi.MQIACH_PROTOCOL},
+	{Name: "CHLSDATE", Type: TDate, Display: Yes},
+	{Name: "CHLSTIME", Type: TTime, Display: Yes},
+	{Name: "LMSGDATE", Type: TDate, Display: Yes},
+	{Name: "LMSGTIME", Type: TTime, Display: Yes},
+	{Name: "SUMMARY", Type: TGroup, Doc: "one row for each AMQP or MQTT channel", Display: Selector},
 	{Name: "MONITOR", Type: TGroup, Doc: "returns the monitoring fields", Display: Selector, PCF: "MQIACF_MONITORING", ID: mqi.MQIACF_MONITORING},
 	{Name: "SAVED", Type: TFlag, Scope: "c", Display: Selector, PCF: "MQIACH_CHANNEL_INSTANCE_TYPE", ID: mqi.MQIACH_CHANNEL_INSTANCE_TYPE},
 	{Name: "SHORT", Type: TFlag, Scope: "c", Display: Selector, PCF: "MQIACH_CHANNEL_INSTANCE_TYPE", ID: mqi.MQIACH_CHANNEL_INSTANCE_TYPE, ZOS: true},
@@ -2728,35 +2739,35 @@ var attrs21 = []Attr{
 // TPSTATUS TYPE(TOPIC)
 var attrs22 = []Attr{
 	{Name: "TOPICSTR", Type: TString, Syn: []string{"TPSTATUS"}, Scope: "s0", Doc: "exact string, or MQ topic wildcards + and #", MaxLen: 10240, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
-	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "TOPIC", Enum: enum167, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "TOPIC", Enum: enum168, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
 	{Name: "ADMIN", Type: TName, Scope: "s0", Doc: "administrative topic object name at this node, blank if none", MaxLen: 48, Display: Yes, PCF: "MQCA_ADMIN_TOPIC_NAME", ID: mqi.MQCA_ADMIN_TOPIC_NAME},
 	{Name: "CLUSTER", Type: TName, Scope: "s2", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
 	{Name: "COMMINFO", Type: TName, Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_COMM_INFO_NAME", ID: mqi.MQCA_COMM_INFO_NAME},
 	{Name: "MDURMDL", Type: TName, Scope: "s0", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_DURABLE_Q", ID: mqi.MQCA_MODEL_DURABLE_Q},
 	{Name: "MNDURMDL", Type: TName, Scope: "s0", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_NON_DURABLE_Q", ID: mqi.MQCA_MODEL_NON_DURABLE_Q},
-	{Name: "CLROUTE", Type: TEnum, Scope: "s2", Enum: enum168, Display: Yes, PCF: "MQIA_CLUSTER_PUB_ROUTE", ID: mqi.MQIA_CLUSTER_PUB_ROUTE},
+	{Name: "CLROUTE", Type: TEnum, Scope: "s2", Enum: enum169, Display: Yes, PCF: "MQIA_CLUSTER_PUB_ROUTE", ID: mqi.MQIA_CLUSTER_PUB_ROUTE},
 	{Name: "DEFPSIST", Type: TEnum, Scope: "s0", Enum: enum6, Display: Yes, PCF: "MQIA_TOPIC_DEF_PERSISTENCE", ID: mqi.MQIA_TOPIC_DEF_PERSISTENCE},
 	{Name: "DEFPRTY", Type: TInt, Scope: "s0", Doc: "the effective value, ASPARENT resolved", Max: 9, Display: Yes, PCF: "MQIA_DEF_PRIORITY", ID: mqi.MQIA_DEF_PRIORITY},
 	{Name: "DEFPRESP", Type: TEnum, Scope: "s0", Enum: enum7, Display: Yes, PCF: "MQIA_DEF_PUT_RESPONSE_TYPE", ID: mqi.MQIA_DEF_PUT_RESPONSE_TYPE},
-	{Name: "DURSUB", Type: TEnum, Scope: "s0", Enum: enum169, Display: Yes, PCF: "MQIA_DURABLE_SUB", ID: mqi.MQIA_DURABLE_SUB},
-	{Name: "PUB", Type: TEnum, Scope: "s0", Enum: enum170, Display: Yes, PCF: "MQIA_INHIBIT_PUB", ID: mqi.MQIA_INHIBIT_PUB},
-	{Name: "SUB", Type: TEnum, Scope: "s0", Enum: enum171, Display: Yes, PCF: "MQIA_INHIBIT_SUB", ID: mqi.MQIA_INHIBIT_SUB},
-	{Name: "PMSGDLV", Type: TEnum, Scope: "s0,s2", Enum: enum172, Display: Yes, PCF: "MQIA_PM_DELIVERY", ID: mqi.MQIA_PM_DELIVERY},
-	{Name: "NPMSGDLV", Type: TEnum, Scope: "s0,s2", Enum: enum172, Display: Yes, PCF: "MQIA_NPM_DELIVERY", ID: mqi.MQIA_NPM_DELIVERY},
+	{Name: "DURSUB", Type: TEnum, Scope: "s0", Enum: enum170, Display: Yes, PCF: "MQIA_DURABLE_SUB", ID: mqi.MQIA_DURABLE_SUB},
+	{Name: "PUB", Type: TEnum, Scope: "s0", Enum: enum171, Display: Yes, PCF: "MQIA_INHIBIT_PUB", ID: mqi.MQIA_INHIBIT_PUB},
+	{Name: "SUB", Type: TEnum, Scope: "s0", Enum: enum172, Display: Yes, PCF: "MQIA_INHIBIT_SUB", ID: mqi.MQIA_INHIBIT_SUB},
+	{Name: "PMSGDLV", Type: TEnum, Scope: "s0,s2", Enum: enum173, Display: Yes, PCF: "MQIA_PM_DELIVERY", ID: mqi.MQIA_PM_DELIVERY},
+	{Name: "NPMSGDLV", Type: TEnum, Scope: "s0,s2", Enum: enum173, Display: Yes, PCF: "MQIA_NPM_DELIVERY", ID: mqi.MQIA_NPM_DELIVERY},
 	{Name: "RETAINED", Type: TEnum, Scope: "s0", Enum: enum149, Display: Yes, PCF: "MQIACF_RETAINED_PUBLICATION", ID: mqi.MQIACF_RETAINED_PUBLICATION},
-	{Name: "MCAST", Type: TEnum, Enum: enum173, Display: Yes, PCF: "MQIA_MULTICAST", ID: mqi.MQIA_MULTICAST},
+	{Name: "MCAST", Type: TEnum, Enum: enum174, Display: Yes, PCF: "MQIA_MULTICAST", ID: mqi.MQIA_MULTICAST},
 	{Name: "PUBCOUNT", Type: TInt, Scope: "s0", Doc: "applications with the node open for publish", Max: 9223372036854775807, Display: Yes, PCF: "MQIA_PUB_COUNT", ID: mqi.MQIA_PUB_COUNT},
 	{Name: "SUBCOUNT", Type: TInt, Scope: "s0", Doc: "subscriptions including disconnected durable ones", Max: 9223372036854775807, Display: Yes, PCF: "MQIA_SUB_COUNT", ID: mqi.MQIA_SUB_COUNT},
-	{Name: "PUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum174, Display: Yes, PCF: "MQIA_PUB_SCOPE", ID: mqi.MQIA_PUB_SCOPE},
-	{Name: "SUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum174, Display: Yes, PCF: "MQIA_SUB_SCOPE", ID: mqi.MQIA_SUB_SCOPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "s2", Enum: enum175, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "PUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum175, Display: Yes, PCF: "MQIA_PUB_SCOPE", ID: mqi.MQIA_PUB_SCOPE},
+	{Name: "SUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum175, Display: Yes, PCF: "MQIA_SUB_SCOPE", ID: mqi.MQIA_SUB_SCOPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "s2", Enum: enum176, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CAPEXPRY", Type: TIntOrEnum, Doc: "the effective value, ASPARENT resolved", Max: 999999999, Enum: enum2, Display: Yes, PCF: "MQIA_CAP_EXPIRY", ID: mqi.MQIA_CAP_EXPIRY},
 }
 
 // TPSTATUS TYPE(SUB)
 var attrs23 = []Attr{
 	{Name: "TOPICSTR", Type: TString, Syn: []string{"TPSTATUS"}, Scope: "s0", Doc: "exact string, or MQ topic wildcards + and #", MaxLen: 10240, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
-	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "SUB", Enum: enum167, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "SUB", Enum: enum168, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
 	{Name: "SUBID", Type: THex, Scope: "s0", MaxLen: 48, Display: Yes, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 	{Name: "SUBUSER", Type: TString, Scope: "s0", MaxLen: 12, Display: Yes, PCF: "MQCACF_SUB_USER_ID", ID: mqi.MQCACF_SUB_USER_ID},
 	{Name: "RESMDATE", Type: TDate, Scope: "s0", Doc: "last MQSUB that connected to it", Display: Yes, PCF: "MQCA_RESUME_DATE", ID: mqi.MQCA_RESUME_DATE},
@@ -2765,15 +2776,15 @@ var attrs23 = []Attr{
 	{Name: "LMSGTIME", Type: TTime, Scope: "s0", Display: Yes, PCF: "MQCACF_LAST_MSG_TIME", ID: mqi.MQCACF_LAST_MSG_TIME},
 	{Name: "NUMMSGS", Type: TInt, Scope: "s0", Doc: "messages put to the subscription's destination", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_MESSAGE_COUNT", ID: mqi.MQIACF_MESSAGE_COUNT},
 	{Name: "ACTCONN", Type: THex, Scope: "s0", Doc: "active connection id (MQ connection id 24 bytes); zeros/blank when none", MaxLen: 48, Display: Yes, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID},
-	{Name: "DURABLE", Type: TEnum, Scope: "s0", Enum: enum176, Display: Yes, PCF: "MQIACF_DURABLE_SUBSCRIPTION", ID: mqi.MQIACF_DURABLE_SUBSCRIPTION},
+	{Name: "DURABLE", Type: TEnum, Scope: "s0", Enum: enum177, Display: Yes, PCF: "MQIACF_DURABLE_SUBSCRIPTION", ID: mqi.MQIACF_DURABLE_SUBSCRIPTION},
 	{Name: "MCASTREL", Type: TPair, Doc: "reliability indicator", Display: Yes, PCF: "MQIACF_MCAST_REL_INDICATOR", ID: mqi.MQIACF_MCAST_REL_INDICATOR},
-	{Name: "SUBTYPE", Type: TEnum, Scope: "s0,s2", Enum: enum177, Display: Yes, PCF: "MQIACF_SUB_TYPE", ID: mqi.MQIACF_SUB_TYPE},
+	{Name: "SUBTYPE", Type: TEnum, Scope: "s0,s2", Enum: enum178, Display: Yes, PCF: "MQIACF_SUB_TYPE", ID: mqi.MQIACF_SUB_TYPE},
 }
 
 // TPSTATUS TYPE(PUB)
 var attrs24 = []Attr{
 	{Name: "TOPICSTR", Type: TString, Syn: []string{"TPSTATUS"}, Scope: "s0", Doc: "exact string, or MQ topic wildcards + and #", MaxLen: 10240, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
-	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "PUB", Enum: enum167, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "PUB", Enum: enum168, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
 	{Name: "LPUBDATE", Type: TDate, Scope: "s0", Display: Yes, PCF: "MQCACF_LAST_PUB_DATE", ID: mqi.MQCACF_LAST_PUB_DATE},
 	{Name: "LPUBTIME", Type: TTime, Scope: "s0", Display: Yes, PCF: "MQCACF_LAST_PUB_TIME", ID: mqi.MQCACF_LAST_PUB_TIME},
 	{Name: "ACTCONN", Type: THex, Scope: "s0", MaxLen: 48, Display: Yes, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID},
@@ -2793,7 +2804,7 @@ var attrs25 = []Attr{
 	{Name: "NUMMSGS", Type: TInt, Scope: "s0", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_MESSAGE_COUNT", ID: mqi.MQIACF_MESSAGE_COUNT},
 	{Name: "RESMDATE", Type: TDate, Scope: "s0", Display: Yes, PCF: "MQCA_RESUME_DATE", ID: mqi.MQCA_RESUME_DATE},
 	{Name: "RESMTIME", Type: TTime, Scope: "s0", Display: Yes, PCF: "MQCA_RESUME_TIME", ID: mqi.MQCA_RESUME_TIME},
-	{Name: "SUBTYPE", Type: TEnum, Scope: "s0,s2", Enum: enum178, Display: Yes, PCF: "MQIACF_SUB_TYPE", ID: mqi.MQIACF_SUB_TYPE},
+	{Name: "SUBTYPE", Type: TEnum, Scope: "s0,s2", Enum: enum179, Display: Yes, PCF: "MQIACF_SUB_TYPE", ID: mqi.MQIACF_SUB_TYPE},
 	{Name: "SUBUSER", Type: TString, Scope: "s0", MaxLen: 12, Display: Yes, PCF: "MQCACF_SUB_USER_ID", ID: mqi.MQCACF_SUB_USER_ID},
 	{Name: "TOPICSTR", Type: TString, Scope: "s0", MaxLen: 10240, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING},
 }
@@ -2801,8 +2812,8 @@ var attrs25 = []Attr{
 // PUBSUB
 var attrs26 = []Attr{
 	{Name: "QMNAME", Type: TName, Scope: "s0,s2", Doc: "this, parent or child queue manager", MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "TYPE", Type: TEnum, Scope: "s0,s2", Default: "ALL", Enum: enum179, Display: Yes, PCF: "MQIACF_PS_STATUS_TYPE", ID: mqi.MQIACF_PS_STATUS_TYPE},
-	{Name: "STATUS", Type: TEnum, Scope: "s0,s2", Enum: enum180, Display: Yes, PCF: "MQIACF_PUBSUB_STATUS", ID: mqi.MQIACF_PUBSUB_STATUS},
+	{Name: "TYPE", Type: TEnum, Scope: "s0,s2", Default: "ALL", Enum: enum180, Display: Yes, PCF: "MQIACF_PS_STATUS_TYPE", ID: mqi.MQIACF_PS_STATUS_TYPE},
+	{Name: "STATUS", Type: TEnum, Scope: "s0,s2", Enum: enum181, Display: Yes, PCF: "MQIACF_PUBSUB_STATUS", ID: mqi.MQIACF_PUBSUB_STATUS},
 	{Name: "SUBCOUNT", Type: TInt, Scope: "s0,s2", Doc: "total subscriptions in the local tree (LOCAL only)", Max: 9223372036854775807, Display: Yes, PCF: "MQIA_SUB_COUNT", ID: mqi.MQIA_SUB_COUNT},
 	{Name: "TPCOUNT", Type: TInt, Scope: "s0", Doc: "total topic nodes in the local tree (LOCAL only)", Max: 9223372036854775807, Display: Yes, PCF: "MQIA_TOPIC_NODE_COUNT", ID: mqi.MQIA_TOPIC_NODE_COUNT},
 }
@@ -2810,34 +2821,34 @@ var attrs26 = []Attr{
 // QMSTATUS
 var attrs27 = []Attr{
 	{Name: "QMNAME", Type: TName, Scope: "c", MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "TYPE", Type: TEnum, Scope: "c", Default: "QMGR", Enum: enum181, Display: Yes, PCF: "MQIACF_Q_MGR_STATUS_INFO_TYPE", ID: mqi.MQIACF_Q_MGR_STATUS_INFO_TYPE},
-	{Name: "STATUS", Type: TEnum, Scope: "c", Enum: enum182, Display: Yes, PCF: "MQIACF_Q_MGR_STATUS", ID: mqi.MQIACF_Q_MGR_STATUS},
+	{Name: "TYPE", Type: TEnum, Scope: "c", Default: "QMGR", Enum: enum182, Display: Yes, PCF: "MQIACF_Q_MGR_STATUS_INFO_TYPE", ID: mqi.MQIACF_Q_MGR_STATUS_INFO_TYPE},
+	{Name: "STATUS", Type: TEnum, Scope: "c", Enum: enum183, Display: Yes, PCF: "MQIACF_Q_MGR_STATUS", ID: mqi.MQIACF_Q_MGR_STATUS},
 	{Name: "ARCHLOG", Type: TString, Doc: "oldest extent awaiting archive", Display: Yes, PCF: "MQCACF_ARCHIVE_LOG_EXTENT_NAME", ID: mqi.MQCACF_ARCHIVE_LOG_EXTENT_NAME},
 	{Name: "ARCHSZ", Type: TInt, Doc: "megabytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_ARCHIVE_LOG_SIZE", ID: mqi.MQIACF_ARCHIVE_LOG_SIZE},
-	{Name: "AUTOCLUS", Type: TEnum, Enum: enum183, Display: Yes, PCF: "MQIACF_AUTO_CLUSTER_TYPE", ID: mqi.MQIACF_AUTO_CLUSTER_TYPE},
-	{Name: "CHINIT", Type: TEnum, Scope: "c", Enum: enum184, Display: Yes, PCF: "MQIACF_CHINIT_STATUS", ID: mqi.MQIACF_CHINIT_STATUS},
+	{Name: "AUTOCLUS", Type: TEnum, Enum: enum184, Display: Yes, PCF: "MQIACF_AUTO_CLUSTER_TYPE", ID: mqi.MQIACF_AUTO_CLUSTER_TYPE},
+	{Name: "CHINIT", Type: TEnum, Scope: "c", Enum: enum185, Display: Yes, PCF: "MQIACF_CHINIT_STATUS", ID: mqi.MQIACF_CHINIT_STATUS},
 	{Name: "CHKPTCNT", Type: TInt, Doc: "checkpoints", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CHECKPOINT_COUNT", ID: mqi.MQIACF_CHECKPOINT_COUNT},
 	{Name: "CHKPTOPS", Type: TInt, Doc: "operations since checkpoint", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CHECKPOINT_OPERATIONS", ID: mqi.MQIACF_CHECKPOINT_OPERATIONS},
 	{Name: "CHKPTSZ", Type: TInt, Doc: "log MB since checkpoint", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CHECKPOINT_SIZE", ID: mqi.MQIACF_CHECKPOINT_SIZE},
-	{Name: "CMDSERV", Type: TEnum, Scope: "c", Enum: enum184, Display: Yes, PCF: "MQIACF_CMD_SERVER_STATUS", ID: mqi.MQIACF_CMD_SERVER_STATUS},
+	{Name: "CMDSERV", Type: TEnum, Scope: "c", Enum: enum185, Display: Yes, PCF: "MQIACF_CMD_SERVER_STATUS", ID: mqi.MQIACF_CMD_SERVER_STATUS},
 	{Name: "CONNS", Type: TInt, Scope: "c", Doc: "current connections", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CONNECTION_COUNT", ID: mqi.MQIACF_CONNECTION_COUNT},
 	{Name: "CURRLOG", Type: TString, Doc: "current log extent (linear)", Display: Yes, PCF: "MQCACF_CURRENT_LOG_EXTENT_NAME", ID: mqi.MQCACF_CURRENT_LOG_EXTENT_NAME},
-	{Name: "DATFSSZ", Type: TIntOrEnum, Doc: "data file system size MB", Max: 9223372036854775807, Enum: enum185, Display: Yes, PCF: "MQIACF_DATA_FS_SIZE", ID: mqi.MQIACF_DATA_FS_SIZE},
-	{Name: "DATFSUSE", Type: TIntOrEnum, Doc: "percent", Max: 100, Enum: enum185, Display: Yes, PCF: "MQIACF_DATA_FS_IN_USE", ID: mqi.MQIACF_DATA_FS_IN_USE},
+	{Name: "DATFSSZ", Type: TIntOrEnum, Doc: "data file system size MB", Max: 9223372036854775807, Enum: enum186, Display: Yes, PCF: "MQIACF_DATA_FS_SIZE", ID: mqi.MQIACF_DATA_FS_SIZE},
+	{Name: "DATFSUSE", Type: TIntOrEnum, Doc: "percent", Max: 100, Enum: enum186, Display: Yes, PCF: "MQIACF_DATA_FS_IN_USE", ID: mqi.MQIACF_DATA_FS_IN_USE},
 	{Name: "DATPATH", Type: TString, Doc: "data path", Display: Yes, PCF: "MQCACF_Q_MGR_DATA_PATH", ID: mqi.MQCACF_Q_MGR_DATA_PATH},
 	{Name: "DISKLSN", Type: TString, Doc: "last log sequence number on disk, form <0:0:79:38170>", Display: Yes, PCF: "MQCACF_DISK_WRITTEN_LSN", ID: mqi.MQCACF_DISK_WRITTEN_LSN},
 	{Name: "GRPLSN", Type: TString, Display: Yes, PCF: "MQCACF_NHA_GROUP_LSN", ID: mqi.MQCACF_NHA_GROUP_LSN},
 	{Name: "GRPNAME", Type: TString, Display: Yes, PCF: "MQCACF_NHA_GROUP_NAME", ID: mqi.MQCACF_NHA_GROUP_NAME},
-	{Name: "GRPROLE", Type: TEnum, Enum: enum186, Display: Yes, PCF: "MQIACF_NHA_GROUP_ROLE", ID: mqi.MQIACF_NHA_GROUP_ROLE},
+	{Name: "GRPROLE", Type: TEnum, Enum: enum187, Display: Yes, PCF: "MQIACF_NHA_GROUP_ROLE", ID: mqi.MQIACF_NHA_GROUP_ROLE},
 	{Name: "HOSTNAME", Type: TString, Display: Yes, PCF: "MQCACF_HOST_NAME", ID: mqi.MQCACF_HOST_NAME},
 	{Name: "INSTANCE", Type: TString, Doc: "native HA instance name", Display: Yes, PCF: "MQCACF_NHA_INSTANCE_NAME", ID: mqi.MQCACF_NHA_INSTANCE_NAME},
 	{Name: "INSTDESC", Type: TString, Doc: "installation description", MaxLen: 64, Display: Yes, PCF: "MQCA_INSTALLATION_DESC", ID: mqi.MQCA_INSTALLATION_DESC},
 	{Name: "INSTNAME", Type: TString, MaxLen: 16, Display: Yes, PCF: "MQCA_INSTALLATION_NAME", ID: mqi.MQCA_INSTALLATION_NAME},
 	{Name: "INSTPATH", Type: TString, MaxLen: 256, Display: Yes, PCF: "MQCA_INSTALLATION_PATH", ID: mqi.MQCA_INSTALLATION_PATH},
-	{Name: "LDAPCONN", Type: TEnum, Enum: enum187, Display: Yes, PCF: "MQIACF_LDAP_CONNECTION_STATUS", ID: mqi.MQIACF_LDAP_CONNECTION_STATUS},
+	{Name: "LDAPCONN", Type: TEnum, Enum: enum188, Display: Yes, PCF: "MQIACF_LDAP_CONNECTION_STATUS", ID: mqi.MQIACF_LDAP_CONNECTION_STATUS},
 	{Name: "LOGEXTSZ", Type: TInt, Doc: "kilobytes, extent size", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_LOG_EXTENT_SIZE", ID: mqi.MQIACF_LOG_EXTENT_SIZE},
-	{Name: "LOGFSSZ", Type: TIntOrEnum, Max: 9223372036854775807, Enum: enum185, Display: Yes, PCF: "MQIACF_LOG_FS_SIZE", ID: mqi.MQIACF_LOG_FS_SIZE},
-	{Name: "LOGFSUSE", Type: TIntOrEnum, Doc: "percent", Max: 100, Enum: enum185, Display: Yes, PCF: "MQIACF_LOG_FS_IN_USE", ID: mqi.MQIACF_LOG_FS_IN_USE},
+	{Name: "LOGFSSZ", Type: TIntOrEnum, Max: 9223372036854775807, Enum: enum186, Display: Yes, PCF: "MQIACF_LOG_FS_SIZE", ID: mqi.MQIACF_LOG_FS_SIZE},
+	{Name: "LOGFSUSE", Type: TIntOrEnum, Doc: "percent", Max: 100, Enum: enum186, Display: Yes, PCF: "MQIACF_LOG_FS_IN_USE", ID: mqi.MQIACF_LOG_FS_IN_USE},
 	{Name: "LOGINUSE", Type: TInt, Doc: "percent", Max: 100, Display: Yes, PCF: "MQIACF_LOG_IN_USE", ID: mqi.MQIACF_LOG_IN_USE},
 	{Name: "LOGPATH", Type: TString, Display: Yes, PCF: "MQCACF_LOG_PATH", ID: mqi.MQCACF_LOG_PATH},
 	{Name: "LOGPRIM", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_LOG_PRIMARIES", ID: mqi.MQIACF_LOG_PRIMARIES},
@@ -2845,7 +2856,7 @@ var attrs27 = []Attr{
 	{Name: "LOGSTRDA", Type: TDate, Display: Yes, PCF: "MQCACF_LOG_START_DATE", ID: mqi.MQCACF_LOG_START_DATE},
 	{Name: "LOGSTRL", Type: TString, Display: Yes, PCF: "MQCACF_LOG_START_LSN", ID: mqi.MQCACF_LOG_START_LSN},
 	{Name: "LOGSTRTI", Type: TTime, Display: Yes, PCF: "MQCACF_LOG_START_TIME", ID: mqi.MQCACF_LOG_START_TIME},
-	{Name: "LOGTYPE", Type: TEnum, Enum: enum188, Display: Yes, PCF: "MQIACF_LOG_TYPE", ID: mqi.MQIACF_LOG_TYPE},
+	{Name: "LOGTYPE", Type: TEnum, Enum: enum189, Display: Yes, PCF: "MQIACF_LOG_TYPE", ID: mqi.MQIACF_LOG_TYPE},
 	{Name: "LOGUTIL", Type: TInt, Doc: "percent", Max: 100, Display: Yes, PCF: "MQIACF_LOG_UTILIZATION", ID: mqi.MQIACF_LOG_UTILIZATION},
 	{Name: "MEDIALOG", Type: TString, Display: Yes, PCF: "MQCACF_MEDIA_LOG_EXTENT_NAME", ID: mqi.MQCACF_MEDIA_LOG_EXTENT_NAME},
 	{Name: "MEDIASZ", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_MEDIA_LOG_SIZE", ID: mqi.MQIACF_MEDIA_LOG_SIZE},
@@ -2855,23 +2866,23 @@ var attrs27 = []Attr{
 	{Name: "RECLOG", Type: TString, Display: Yes, PCF: "MQCACF_RESTART_LOG_EXTENT_NAME", ID: mqi.MQCACF_RESTART_LOG_EXTENT_NAME},
 	{Name: "RECSZ", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_RESTART_LOG_SIZE", ID: mqi.MQIACF_RESTART_LOG_SIZE},
 	{Name: "REUSESZ", Type: TInt, Doc: "megabytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_REUSABLE_LOG_SIZE", ID: mqi.MQIACF_REUSABLE_LOG_SIZE},
-	{Name: "STANDBY", Type: TEnum, Scope: "c", Enum: enum189, Display: Yes, PCF: "MQIACF_PERMIT_STANDBY", ID: mqi.MQIACF_PERMIT_STANDBY},
+	{Name: "STANDBY", Type: TEnum, Scope: "c", Enum: enum190, Display: Yes, PCF: "MQIACF_PERMIT_STANDBY", ID: mqi.MQIACF_PERMIT_STANDBY},
 	{Name: "STARTDA", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCACF_Q_MGR_START_DATE", ID: mqi.MQCACF_Q_MGR_START_DATE},
 	{Name: "STARTTI", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCACF_Q_MGR_START_TIME", ID: mqi.MQCACF_Q_MGR_START_TIME},
 	{Name: "UNICLUS", Type: TName, Doc: "uniform cluster name", MaxLen: 48, Display: Yes, PCF: "MQCACF_UNIFORM_CLUSTER_NAME", ID: mqi.MQCACF_UNIFORM_CLUSTER_NAME},
-	{Name: "ROLE", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum190, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_ROLE", ID: mqi.MQIACF_NHA_INSTANCE_ROLE},
+	{Name: "ROLE", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum191, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_ROLE", ID: mqi.MQIACF_NHA_INSTANCE_ROLE},
 	{Name: "BACKLOG", Type: TInt, Doc: "TYPE(NATIVEHA), kilobytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_BACKLOG", ID: mqi.MQIACF_NHA_INSTANCE_BACKLOG},
-	{Name: "CONNACTV", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum191, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_ACTV_CONNS", ID: mqi.MQIACF_NHA_INSTANCE_ACTV_CONNS},
+	{Name: "CONNACTV", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum192, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_ACTV_CONNS", ID: mqi.MQIACF_NHA_INSTANCE_ACTV_CONNS},
 	{Name: "HAINITDA", Type: TDate, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_INITIAL_DATE", ID: mqi.MQCACF_NHA_GROUP_INITIAL_DATE},
 	{Name: "HAINITL", Type: TString, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_INITIAL_LSN", ID: mqi.MQCACF_NHA_GROUP_INITIAL_LSN},
 	{Name: "HAINITTI", Type: TTime, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_INITIAL_TIME", ID: mqi.MQCACF_NHA_GROUP_INITIAL_TIME},
-	{Name: "HASTATUS", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum192, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_STATUS", ID: mqi.MQIACF_NHA_INSTANCE_STATUS},
-	{Name: "INSYNC", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum193, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_IN_SYNC", ID: mqi.MQIACF_NHA_INSTANCE_IN_SYNC},
+	{Name: "HASTATUS", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum193, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_STATUS", ID: mqi.MQIACF_NHA_INSTANCE_STATUS},
+	{Name: "INSYNC", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum194, Display: Yes, PCF: "MQIACF_NHA_INSTANCE_IN_SYNC", ID: mqi.MQIACF_NHA_INSTANCE_IN_SYNC},
 	{Name: "REPLADDR", Type: TString, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_REPL_ADDRESS", ID: mqi.MQCACF_NHA_REPL_ADDRESS},
-	{Name: "NHATYPE", Type: TEnum, Scope: "c", Doc: "TYPE(NATIVEHA)", Enum: enum194, Display: Yes, PCF: "MQIACF_NHA_TYPE", ID: mqi.MQIACF_NHA_TYPE},
-	{Name: "CONNGRP", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum195, Display: Yes, PCF: "MQIACF_NHA_GROUP_CONNECTED", ID: mqi.MQIACF_NHA_GROUP_CONNECTED},
+	{Name: "NHATYPE", Type: TEnum, Scope: "c", Doc: "TYPE(NATIVEHA)", Enum: enum195, Display: Yes, PCF: "MQIACF_NHA_TYPE", ID: mqi.MQIACF_NHA_TYPE},
+	{Name: "CONNGRP", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum196, Display: Yes, PCF: "MQIACF_NHA_GROUP_CONNECTED", ID: mqi.MQIACF_NHA_GROUP_CONNECTED},
 	{Name: "GRPADDR", Type: TString, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_ADDRESS", ID: mqi.MQCACF_NHA_GROUP_ADDRESS},
-	{Name: "GRSTATUS", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum196, Display: Yes, PCF: "MQIACF_NHA_GROUP_STATUS", ID: mqi.MQIACF_NHA_GROUP_STATUS},
+	{Name: "GRSTATUS", Type: TEnum, Doc: "TYPE(NATIVEHA)", Enum: enum197, Display: Yes, PCF: "MQIACF_NHA_GROUP_STATUS", ID: mqi.MQIACF_NHA_GROUP_STATUS},
 	{Name: "RCOVLSN", Type: TString, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_RECOV_LSN", ID: mqi.MQCACF_NHA_GROUP_RECOV_LSN},
 	{Name: "RCOVTIME", Type: TString, Doc: "TYPE(NATIVEHA)", Display: Yes, PCF: "MQCACF_NHA_GROUP_RECOV_ISOTIME", ID: mqi.MQCACF_NHA_GROUP_RECOV_ISOTIME},
 	{Name: "LOG", Type: TGroup, Doc: "returns the log fields", Display: Selector, PCF: "MQIACF_Q_MGR_STATUS_LOG", ID: mqi.MQIACF_Q_MGR_STATUS_LOG},
@@ -2880,12 +2891,12 @@ var attrs27 = []Attr{
 // LSSTATUS
 var attrs28 = []Attr{
 	{Name: "LISTENER", Type: TName, Syn: []string{"LSSTATUS"}, Scope: "c", Doc: "running listeners only", MaxLen: 48, Display: Yes, PCF: "MQCACH_LISTENER_NAME", ID: mqi.MQCACH_LISTENER_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "STATUS", Type: TEnum, Scope: "c", Enum: enum197, Display: Yes, PCF: "MQIACH_LISTENER_STATUS", ID: mqi.MQIACH_LISTENER_STATUS},
+	{Name: "STATUS", Type: TEnum, Scope: "c", Enum: enum198, Display: Yes, PCF: "MQIACH_LISTENER_STATUS", ID: mqi.MQIACH_LISTENER_STATUS},
 	{Name: "PID", Type: TInt, Scope: "c", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_PROCESS_ID", ID: mqi.MQIACF_PROCESS_ID},
 	{Name: "STARTDA", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCACH_LISTENER_START_DATE", ID: mqi.MQCACH_LISTENER_START_DATE},
 	{Name: "STARTTI", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCACH_LISTENER_START_TIME", ID: mqi.MQCACH_LISTENER_START_TIME},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Display: Yes, PCF: "MQCACH_LISTENER_DESC", ID: mqi.MQCACH_LISTENER_DESC},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Enum: enum198, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Enum: enum199, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "CONTROL", Type: TEnum, Scope: "c", Enum: enum110, Display: Yes, PCF: "MQIACH_LISTENER_CONTROL", ID: mqi.MQIACH_LISTENER_CONTROL},
 	{Name: "IPADDR", Type: TString, Scope: "c", Doc: "* when all addresses", MaxLen: 48, Display: Yes, PCF: "MQCACH_IP_ADDRESS", ID: mqi.MQCACH_IP_ADDRESS},
 	{Name: "PORT", Type: TInt, Scope: "c", Max: 9223372036854775807, Display: Yes, PCF: "MQIACH_PORT", ID: mqi.MQIACH_PORT},
@@ -2895,7 +2906,7 @@ var attrs28 = []Attr{
 // SVSTATUS
 var attrs29 = []Attr{
 	{Name: "SERVICE", Type: TName, Syn: []string{"SVSTATUS"}, MaxLen: 32, Display: Yes, PCF: "MQCA_SERVICE_NAME", ID: mqi.MQCA_SERVICE_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "STATUS", Type: TEnum, Enum: enum199, Display: Yes, PCF: "MQIACF_SERVICE_STATUS", ID: mqi.MQIACF_SERVICE_STATUS},
+	{Name: "STATUS", Type: TEnum, Enum: enum200, Display: Yes, PCF: "MQIACF_SERVICE_STATUS", ID: mqi.MQIACF_SERVICE_STATUS},
 	{Name: "PID", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_PROCESS_ID", ID: mqi.MQIACF_PROCESS_ID},
 	{Name: "SERVTYPE", Type: TEnum, Enum: enum143, Display: Yes, PCF: "MQIA_SERVICE_TYPE", ID: mqi.MQIA_SERVICE_TYPE},
 	{Name: "CONTROL", Type: TEnum, Enum: enum110, Display: Yes, PCF: "MQIA_SERVICE_CONTROL", ID: mqi.MQIA_SERVICE_CONTROL},
@@ -2914,13 +2925,13 @@ var attrs29 = []Attr{
 var attrs30 = []Attr{
 	{Name: "CONN", Type: THex, Scope: "c", Doc: "low 8 bytes of the connection id as 16 hex digits", MaxLen: 16, Display: Yes, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID, Positional: true, Required: true, Generic: true},
 	{Name: "EXTCONN", Type: THex, Scope: "c", Doc: "first 16 bytes: 414D5143 (AMQC) + first 12 chars of qmgr name", MaxLen: 32, Display: Yes, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID},
-	{Name: "TYPE", Type: TEnum, Scope: "c", Default: "CONN", Enum: enum200, Display: Yes, PCF: "MQIACF_CONN_INFO_TYPE", ID: mqi.MQIACF_CONN_INFO_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "c", Default: "CONN", Enum: enum201, Display: Yes, PCF: "MQIACF_CONN_INFO_TYPE", ID: mqi.MQIACF_CONN_INFO_TYPE},
 	{Name: "PID", Type: TInt, Scope: "c", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_PROCESS_ID", ID: mqi.MQIACF_PROCESS_ID},
 	{Name: "TID", Type: TIntOrEnum, Scope: "c", Max: 9223372036854775807, Enum: enum153, Display: Yes, PCF: "MQIACF_THREAD_ID", ID: mqi.MQIACF_THREAD_ID},
 	{Name: "APPLDESC", Type: TString, Scope: "c", Display: Yes, PCF: "MQCACF_APPL_DESC", ID: mqi.MQCACF_APPL_DESC},
 	{Name: "APPLTAG", Type: TString, Scope: "c", MaxLen: 28, Display: Yes, PCF: "MQCACF_APPL_TAG", ID: mqi.MQCACF_APPL_TAG},
-	{Name: "APPLTYPE", Type: TEnum, Scope: "c", Enum: enum201, Display: Yes, PCF: "MQIA_APPL_TYPE", ID: mqi.MQIA_APPL_TYPE},
-	{Name: "ASTATE", Type: TEnum, Enum: enum202, Display: Yes, PCF: "MQIACF_ASYNC_STATE", ID: mqi.MQIACF_ASYNC_STATE},
+	{Name: "APPLTYPE", Type: TEnum, Scope: "c", Enum: enum202, Display: Yes, PCF: "MQIA_APPL_TYPE", ID: mqi.MQIA_APPL_TYPE},
+	{Name: "ASTATE", Type: TEnum, Enum: enum203, Display: Yes, PCF: "MQIACF_ASYNC_STATE", ID: mqi.MQIACF_ASYNC_STATE},
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME},
 	{Name: "CLIENTID", Type: TString, Doc: "AMQP client id", MaxLen: 256, Display: Yes, PCF: "MQCACF_AMQP_CLIENT_ID", ID: mqi.MQCACF_AMQP_CLIENT_ID},
 	{Name: "CONNAME", Type: TString, Scope: "c", MaxLen: 264, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
@@ -2932,18 +2943,18 @@ var attrs30 = []Attr{
 	{Name: "EXTURID", Type: TString, Scope: "c", Doc: "XA_FORMATID[] XA_GTRID[] XA_BQUAL[] on Multiplatforms", Display: Yes, PCF: "MQBACF_EXTERNAL_UOW_ID", ID: mqi.MQBACF_EXTERNAL_UOW_ID},
 	{Name: "HSTATE", Type: TEnum, Scope: "c", Enum: enum151, Display: Yes, PCF: "MQIACF_HANDLE_STATE", ID: mqi.MQIACF_HANDLE_STATE},
 	{Name: "OBJNAME", Type: TName, Scope: "c", Doc: "TYPE HANDLE", MaxLen: 48, Display: Yes, PCF: "MQCACF_OBJECT_NAME", ID: mqi.MQCACF_OBJECT_NAME},
-	{Name: "OBJTYPE", Type: TEnum, Scope: "c", Enum: enum203, Display: Yes, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
+	{Name: "OBJTYPE", Type: TEnum, Scope: "c", Enum: enum204, Display: Yes, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
 	{Name: "OPENOPTS", Type: TListString, Scope: "c", Doc: "printed as MQOO_... constant names (TYPE HANDLE)", Display: Yes, PCF: "MQIACF_OPEN_OPTIONS", ID: mqi.MQIACF_OPEN_OPTIONS},
 	{Name: "QMURID", Type: TString, Scope: "c", Display: Yes, PCF: "MQBACF_Q_MGR_UOW_ID", ID: mqi.MQBACF_Q_MGR_UOW_ID},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Enum: enum147, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
-	{Name: "READA", Type: TEnum, Scope: "c", Enum: enum204, Display: Yes, PCF: "MQIA_READ_AHEAD", ID: mqi.MQIA_READ_AHEAD},
+	{Name: "READA", Type: TEnum, Scope: "c", Enum: enum205, Display: Yes, PCF: "MQIA_READ_AHEAD", ID: mqi.MQIA_READ_AHEAD},
 	{Name: "SUBID", Type: THex, Scope: "s0", Doc: "TYPE HANDLE", MaxLen: 48, Display: Yes, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 	{Name: "SUBNAME", Type: TString, Scope: "s0", Doc: "TYPE HANDLE", Display: Yes, PCF: "MQCACF_SUB_NAME", ID: mqi.MQCACF_SUB_NAME},
 	{Name: "TOPICSTR", Type: TString, Scope: "s0", Doc: "TYPE HANDLE", Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING},
 	{Name: "UOWLOG", Type: TString, Doc: "log extent of first UOW record", Display: Yes, PCF: "MQCACF_UOW_LOG_EXTENT_NAME", ID: mqi.MQCACF_UOW_LOG_EXTENT_NAME},
 	{Name: "UOWLOGDA", Type: TDate, Display: Yes, PCF: "MQCACF_UOW_LOG_START_DATE", ID: mqi.MQCACF_UOW_LOG_START_DATE},
 	{Name: "UOWLOGTI", Type: TTime, Display: Yes, PCF: "MQCACF_UOW_LOG_START_TIME", ID: mqi.MQCACF_UOW_LOG_START_TIME},
-	{Name: "UOWSTATE", Type: TEnum, Scope: "c", Enum: enum205, Display: Yes, PCF: "MQIACF_UOW_STATE", ID: mqi.MQIACF_UOW_STATE},
+	{Name: "UOWSTATE", Type: TEnum, Scope: "c", Enum: enum206, Display: Yes, PCF: "MQIACF_UOW_STATE", ID: mqi.MQIACF_UOW_STATE},
 	{Name: "UOWSTDA", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCACF_UOW_START_DATE", ID: mqi.MQCACF_UOW_START_DATE},
 	{Name: "UOWSTTI", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCACF_UOW_START_TIME", ID: mqi.MQCACF_UOW_START_TIME},
 	{Name: "URTYPE", Type: TEnum, Scope: "c", Enum: enum154, Display: Yes, PCF: "MQIACF_UOW_TYPE", ID: mqi.MQIACF_UOW_TYPE},
@@ -2957,11 +2968,11 @@ var attrs31 = []Attr{
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
 	{Name: "CLUSDATE", Type: TDate, Display: Yes, PCF: "MQCA_CLUSTER_DATE", ID: mqi.MQCA_CLUSTER_DATE},
 	{Name: "CLUSTIME", Type: TTime, Display: Yes, PCF: "MQCA_CLUSTER_TIME", ID: mqi.MQCA_CLUSTER_TIME},
-	{Name: "DEFTYPE", Type: TEnum, Enum: enum206, Display: Yes, PCF: "MQIACF_Q_MGR_DEFINITION_TYPE", ID: mqi.MQIACF_Q_MGR_DEFINITION_TYPE},
+	{Name: "DEFTYPE", Type: TEnum, Enum: enum207, Display: Yes, PCF: "MQIACF_Q_MGR_DEFINITION_TYPE", ID: mqi.MQIACF_Q_MGR_DEFINITION_TYPE},
 	{Name: "QMID", Type: TString, MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
-	{Name: "QMTYPE", Type: TEnum, Enum: enum207, Display: Yes, PCF: "MQIACF_Q_MGR_TYPE", ID: mqi.MQIACF_Q_MGR_TYPE},
+	{Name: "QMTYPE", Type: TEnum, Enum: enum208, Display: Yes, PCF: "MQIACF_Q_MGR_TYPE", ID: mqi.MQIACF_Q_MGR_TYPE},
 	{Name: "STATUS", Type: TEnum, Enum: enum163, Display: Yes, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
-	{Name: "SUSPEND", Type: TEnum, Enum: enum208, Display: Yes, PCF: "MQIACF_SUSPEND", ID: mqi.MQIACF_SUSPEND},
+	{Name: "SUSPEND", Type: TEnum, Enum: enum209, Display: Yes, PCF: "MQIACF_SUSPEND", ID: mqi.MQIACF_SUSPEND},
 	{Name: "VERSION", Type: TString, MaxLen: 8, Display: Yes, PCF: "MQCA_VERSION", ID: mqi.MQCA_VERSION},
 	{Name: "XMITQ", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "ALTDATE", Type: TDate, Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
@@ -2976,17 +2987,17 @@ var attrs31 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, MaxItems: 2, Enum: enum157, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, MaxItems: 7, Enum: enum158, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, MaxLen: 264, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Enum: enum209, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Enum: enum210, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, MaxLen: 64, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Max: 99999, Enum: enum210, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Max: 99999, Enum: enum211, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, MaxLen: 48, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Max: 104857600, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, MaxLen: 20, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Enum: enum211, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Enum: enum212, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, MaxLen: 12, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, MaxLen: 8, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MRDATA", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_MR_EXIT_USER_DATA", ID: mqi.MQCACH_MR_EXIT_USER_DATA},
@@ -2996,9 +3007,9 @@ var attrs31 = []Attr{
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
 	{Name: "NETPRTY", Type: TInt, Max: 9, Display: Yes, PCF: "MQIACH_NETWORK_PRIORITY", ID: mqi.MQIACH_NETWORK_PRIORITY},
-	{Name: "NPMSPEED", Type: TEnum, Enum: enum212, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
-	{Name: "PROPCTL", Type: TEnum, Enum: enum213, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
-	{Name: "PUTAUT", Type: TEnum, Enum: enum214, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "NPMSPEED", Type: TEnum, Enum: enum213, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PROPCTL", Type: TEnum, Enum: enum214, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PUTAUT", Type: TEnum, Enum: enum215, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
@@ -3008,26 +3019,26 @@ var attrs31 = []Attr{
 	{Name: "SEQWRAP", Type: TInt, Min: 100, Max: 999999999, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
 	{Name: "SHORTRTY", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
 	{Name: "SHORTTMR", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
-	{Name: "SSLCAUTH", Type: TEnum, Enum: enum215, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Enum: enum216, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, MaxLen: 1024, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TPNAME", Type: TString, MaxLen: 64, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Enum: enum198, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Enum: enum216, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Enum: enum199, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Enum: enum217, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 }
 
 // CFSTATUS
 var attrs32 = []Attr{
 	{Name: "CFSTRUCT", Type: TName, Syn: []string{"CFSTATUS"}, Scope: "s4", Doc: "CSQ_ADMIN only with TYPE(SUMMARY)", MaxLen: 12, Display: Yes, PCF: "MQCA_CF_STRUC_NAME", ID: mqi.MQCA_CF_STRUC_NAME, Positional: true, Required: true, Generic: true, ZOS: true},
-	{Name: "TYPE", Type: TEnum, Scope: "s4", Default: "SUMMARY", Enum: enum217, Display: Yes, PCF: "MQIACF_CF_STATUS_TYPE", ID: mqi.MQIACF_CF_STATUS_TYPE, ZOS: true},
-	{Name: "CFTYPE", Type: TEnum, Scope: "s4", Enum: enum218, Display: Yes, PCF: "MQIACF_CF_STRUC_TYPE", ID: mqi.MQIACF_CF_STRUC_TYPE, ZOS: true},
-	{Name: "STATUS", Type: TEnum, Scope: "s4", Enum: enum219, Display: Yes, PCF: "MQIACF_CF_STRUC_STATUS", ID: mqi.MQIACF_CF_STRUC_STATUS, ZOS: true},
+	{Name: "TYPE", Type: TEnum, Scope: "s4", Default: "SUMMARY", Enum: enum218, Display: Yes, PCF: "MQIACF_CF_STATUS_TYPE", ID: mqi.MQIACF_CF_STATUS_TYPE, ZOS: true},
+	{Name: "CFTYPE", Type: TEnum, Scope: "s4", Enum: enum219, Display: Yes, PCF: "MQIACF_CF_STRUC_TYPE", ID: mqi.MQIACF_CF_STRUC_TYPE, ZOS: true},
+	{Name: "STATUS", Type: TEnum, Scope: "s4", Enum: enum220, Display: Yes, PCF: "MQIACF_CF_STRUC_STATUS", ID: mqi.MQIACF_CF_STRUC_STATUS, ZOS: true},
 	{Name: "SIZEMAX", Type: TInt, Scope: "s4", Doc: "kilobytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_SIZE_MAX", ID: mqi.MQIACF_CF_STRUC_SIZE_MAX, ZOS: true},
 	{Name: "SIZEUSED", Type: TInt, Scope: "s4", Doc: "percent", Max: 100, Display: Yes, PCF: "MQIACF_CF_STRUC_SIZE_USED", ID: mqi.MQIACF_CF_STRUC_SIZE_USED, ZOS: true},
 	{Name: "ENTSMAX", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_ENTRIES_MAX", ID: mqi.MQIACF_CF_STRUC_ENTRIES_MAX, ZOS: true},
 	{Name: "ENTSUSED", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_ENTRIES_USED", ID: mqi.MQIACF_CF_STRUC_ENTRIES_USED, ZOS: true},
-	{Name: "OFFLDUSE", Type: TEnum, Scope: "s4", Enum: enum220, Display: Yes, PCF: "MQIA_CF_OFFLDUSE", ID: mqi.MQIA_CF_OFFLDUSE, ZOS: true},
-	{Name: "ACCESS", Type: TEnum, Enum: enum221, Display: Yes, PCF: "MQIACF_CF_STRUC_ACCESS", ID: mqi.MQIACF_CF_STRUC_ACCESS, ZOS: true},
+	{Name: "OFFLDUSE", Type: TEnum, Scope: "s4", Enum: enum221, Display: Yes, PCF: "MQIA_CF_OFFLDUSE", ID: mqi.MQIA_CF_OFFLDUSE, ZOS: true},
+	{Name: "ACCESS", Type: TEnum, Enum: enum222, Display: Yes, PCF: "MQIACF_CF_STRUC_ACCESS", ID: mqi.MQIACF_CF_STRUC_ACCESS, ZOS: true},
 	{Name: "BKUPDATE", Type: TDate, Display: Yes, PCF: "MQCACF_BACKUP_DATE", ID: mqi.MQCACF_BACKUP_DATE, ZOS: true},
 	{Name: "BKUPERBA", Type: THex, Display: Yes, PCF: "MQCACF_CF_STRUC_BACKUP_END", ID: mqi.MQCACF_CF_STRUC_BACKUP_END, ZOS: true},
 	{Name: "BKUPSIZE", Type: TInt, Doc: "megabytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_BACKUP_SIZE", ID: mqi.MQIACF_CF_STRUC_BACKUP_SIZE, ZOS: true},
@@ -3046,24 +3057,24 @@ var attrs32 = []Attr{
 // APSTATUS
 var attrs33 = []Attr{
 	{Name: "APPLNAME", Type: TString, Syn: []string{"APSTATUS"}, MaxLen: 256, Display: Yes, PCF: "MQCACF_APPL_NAME", ID: mqi.MQCACF_APPL_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "TYPE", Type: TEnum, Default: "APPL", Enum: enum222, Display: Yes, PCF: "MQIACF_APPL_INFO_TYPE", ID: mqi.MQIACF_APPL_INFO_TYPE},
-	{Name: "ACTIVE", Type: TEnum, Enum: enum223, Display: Yes, PCF: "MQIACF_REMOTE_QMGR_ACTIVE", ID: mqi.MQIACF_REMOTE_QMGR_ACTIVE},
-	{Name: "BALANCED", Type: TEnum, Enum: enum224, Display: Yes, PCF: "MQIACF_BALANCED", ID: mqi.MQIACF_BALANCED},
+	{Name: "TYPE", Type: TEnum, Default: "APPL", Enum: enum223, Display: Yes, PCF: "MQIACF_APPL_INFO_TYPE", ID: mqi.MQIACF_APPL_INFO_TYPE},
+	{Name: "ACTIVE", Type: TEnum, Enum: enum224, Display: Yes, PCF: "MQIACF_REMOTE_QMGR_ACTIVE", ID: mqi.MQIACF_REMOTE_QMGR_ACTIVE},
+	{Name: "BALANCED", Type: TEnum, Enum: enum225, Display: Yes, PCF: "MQIACF_BALANCED", ID: mqi.MQIACF_BALANCED},
 	{Name: "BALOPTS", Type: TListString, Display: Yes, PCF: "MQIACF_BALANCING_OPTIONS", ID: mqi.MQIACF_BALANCING_OPTIONS},
-	{Name: "BALSTATE", Type: TEnum, Enum: enum225, Display: Yes, PCF: "MQIACF_BALSTATE", ID: mqi.MQIACF_BALSTATE},
+	{Name: "BALSTATE", Type: TEnum, Enum: enum226, Display: Yes, PCF: "MQIACF_BALSTATE", ID: mqi.MQIACF_BALSTATE},
 	{Name: "BALTMOUT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_BALANCING_TIMEOUT", ID: mqi.MQIACF_BALANCING_TIMEOUT},
-	{Name: "BALTYPE", Type: TEnum, Enum: enum226, Display: Yes, PCF: "MQIACF_BALANCING_TYPE", ID: mqi.MQIACF_BALANCING_TYPE},
+	{Name: "BALTYPE", Type: TEnum, Enum: enum227, Display: Yes, PCF: "MQIACF_BALANCING_TYPE", ID: mqi.MQIACF_BALANCING_TYPE},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
 	{Name: "CONNS", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CONNECTION_COUNT", ID: mqi.MQIACF_CONNECTION_COUNT},
 	{Name: "CONNTAG", Type: TString, Display: Yes, PCF: "MQBACF_CONN_TAG", ID: mqi.MQBACF_CONN_TAG},
 	{Name: "COUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_APPL_COUNT", ID: mqi.MQIACF_APPL_COUNT},
 	{Name: "IMMCOUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_COUNT", ID: mqi.MQIACF_APPL_IMMOVABLE_COUNT},
 	{Name: "IMMDATE", Type: TDate, Display: Yes, PCF: "MQCACF_APPL_IMMOVABLE_DATE", ID: mqi.MQCACF_APPL_IMMOVABLE_DATE},
-	{Name: "IMMREASN", Type: TEnum, Enum: enum227, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_REASON", ID: mqi.MQIACF_APPL_IMMOVABLE_REASON},
+	{Name: "IMMREASN", Type: TEnum, Enum: enum228, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_REASON", ID: mqi.MQIACF_APPL_IMMOVABLE_REASON},
 	{Name: "IMMTIME", Type: TTime, Display: Yes, PCF: "MQCACF_APPL_IMMOVABLE_TIME", ID: mqi.MQCACF_APPL_IMMOVABLE_TIME},
 	{Name: "LMSGDATE", Type: TDate, Display: Yes, PCF: "MQCACF_LAST_MSG_DATE", ID: mqi.MQCACF_LAST_MSG_DATE},
 	{Name: "LMSGTIME", Type: TTime, Display: Yes, PCF: "MQCACF_LAST_MSG_TIME", ID: mqi.MQCACF_LAST_MSG_TIME},
-	{Name: "MOVABLE", Type: TEnum, Enum: enum228, Display: Yes, PCF: "MQIACF_APPL_MOVABLE", ID: mqi.MQIACF_APPL_MOVABLE},
+	{Name: "MOVABLE", Type: TEnum, Enum: enum229, Display: Yes, PCF: "MQIACF_APPL_MOVABLE", ID: mqi.MQIACF_APPL_MOVABLE},
 	{Name: "MOVCOUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_MOVABLE_APPL_COUNT", ID: mqi.MQIACF_MOVABLE_APPL_COUNT},
 	{Name: "QMID", Type: TString, MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
@@ -3072,7 +3083,7 @@ var attrs33 = []Attr{
 // CHANNEL(SDR)
 var attrs34 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SDR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SDR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3083,29 +3094,29 @@ var attrs34 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3117,8 +3128,8 @@ var attrs34 = []Attr{
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
@@ -3129,7 +3140,7 @@ var attrs34 = []Attr{
 // CHANNEL(SVR)
 var attrs35 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3140,29 +3151,29 @@ var attrs35 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3170,13 +3181,13 @@ var attrs35 = []Attr{
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
 	{Name: "SHORTRTY", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
 	{Name: "SHORTTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "60", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
@@ -3187,7 +3198,7 @@ var attrs35 = []Attr{
 // CHANNEL(RCVR)
 var attrs36 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RCVR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RCVR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHSZ", Type: TInt, Scope: "c", Default: "50", Min: 1, Max: 9999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_SIZE", ID: mqi.MQIACH_BATCH_SIZE},
@@ -3196,7 +3207,7 @@ var attrs36 = []Attr{
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3206,23 +3217,23 @@ var attrs36 = []Attr{
 	{Name: "MRTMR", Type: TInt, Scope: "c,s2", Doc: "milliseconds", Default: "1000", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MR_INTERVAL", ID: mqi.MQIACH_MR_INTERVAL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
@@ -3231,7 +3242,7 @@ var attrs36 = []Attr{
 // CHANNEL(RQSTR)
 var attrs37 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RQSTR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RQSTR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHSZ", Type: TInt, Scope: "c", Default: "50", Min: 1, Max: 9999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_SIZE", ID: mqi.MQIACH_BATCH_SIZE},
@@ -3241,11 +3252,11 @@ var attrs37 = []Attr{
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3255,25 +3266,25 @@ var attrs37 = []Attr{
 	{Name: "MRTMR", Type: TInt, Scope: "c,s2", Doc: "milliseconds", Default: "1000", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MR_INTERVAL", ID: mqi.MQIACH_MR_INTERVAL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
@@ -3283,7 +3294,7 @@ var attrs37 = []Attr{
 // CHANNEL(SVRCONN)
 var attrs38 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVRCONN", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVRCONN", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CERTLABL", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_CERT_LABEL", ID: mqi.MQCA_CERT_LABEL},
@@ -3292,7 +3303,7 @@ var attrs38 = []Attr{
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "MAXINST", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTANCES", ID: mqi.MQIACH_MAX_INSTANCES},
 	{Name: "MAXINSTC", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTS_PER_CLIENT", ID: mqi.MQIACH_MAX_INSTS_PER_CLIENT},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
@@ -3306,10 +3317,10 @@ var attrs38 = []Attr{
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SHARECNV", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHARING_CONVERSATIONS", ID: mqi.MQIACH_SHARING_CONVERSATIONS},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
@@ -3318,8 +3329,8 @@ var attrs38 = []Attr{
 // CHANNEL(CLNTCONN)
 var attrs39 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLNTCONN", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
-	{Name: "AFFINITY", Type: TEnum, Default: "PREFERRED", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_CONNECTION_AFFINITY", ID: mqi.MQIACH_CONNECTION_AFFINITY},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLNTCONN", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "AFFINITY", Type: TEnum, Default: "PREFERRED", Enum: enum232, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_CONNECTION_AFFINITY", ID: mqi.MQIACH_CONNECTION_AFFINITY},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CERTLABL", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_CERT_LABEL", ID: mqi.MQCA_CERT_LABEL},
@@ -3327,10 +3338,10 @@ var attrs39 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "DEFRECON", Type: TEnum, Default: "NO", Enum: enum232, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DEF_RECONNECT", ID: mqi.MQIACH_DEF_RECONNECT},
+	{Name: "DEFRECON", Type: TEnum, Default: "NO", Enum: enum233, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DEF_RECONNECT", ID: mqi.MQIACH_DEF_RECONNECT},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
@@ -3347,7 +3358,7 @@ var attrs39 = []Attr{
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
@@ -3357,7 +3368,7 @@ var attrs39 = []Attr{
 // CHANNEL(CLUSSDR)
 var attrs40 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSSDR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSSDR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3372,29 +3383,29 @@ var attrs40 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3406,8 +3417,8 @@ var attrs40 = []Attr{
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
@@ -3417,7 +3428,7 @@ var attrs40 = []Attr{
 // CHANNEL(CLUSRCVR)
 var attrs41 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSRCVR", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSRCVR", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3433,17 +3444,17 @@ var attrs41 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3454,13 +3465,13 @@ var attrs41 = []Attr{
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
 	{Name: "NETPRTY", Type: TInt, Default: "0", Max: 9, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NETWORK_PRIORITY", ID: mqi.MQIACH_NETWORK_PRIORITY},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum212, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum213, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum214, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum230, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum231, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3468,13 +3479,13 @@ var attrs41 = []Attr{
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
 	{Name: "SHORTRTY", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
 	{Name: "SHORTTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "60", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
-	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum198, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum199, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
@@ -3483,18 +3494,18 @@ var attrs41 = []Attr{
 // CHANNEL(AMQP)
 var attrs42 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "AMQP", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "AMQP", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CERTLABL", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_CERT_LABEL", ID: mqi.MQCA_CERT_LABEL},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
-	{Name: "AMQPKA", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum210, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_AMQP_KEEP_ALIVE", ID: mqi.MQIACH_AMQP_KEEP_ALIVE},
+	{Name: "AMQPKA", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum211, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_AMQP_KEEP_ALIVE", ID: mqi.MQIACH_AMQP_KEEP_ALIVE},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXINST", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTANCES", ID: mqi.MQIACH_MAX_INSTANCES},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "PORT", Type: TInt, Default: "5672", Min: 1, Max: 65535, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PORT", ID: mqi.MQIACH_PORT},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TPROOT", Type: TString, Doc: "topic root", Default: "SYSTEM.BASE.TOPIC", MaxLen: 10240, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TOPIC_ROOT", ID: mqi.MQCACH_TOPIC_ROOT},
@@ -3508,13 +3519,13 @@ var attrs42 = []Attr{
 // CHANNEL(MQTT)
 var attrs43 = []Attr{
 	{Name: "CHANNEL", Type: TName, MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Default: "MQTT", Enum: enum229, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Default: "MQTT", Enum: enum230, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "BACKLOG", Type: TInt, Default: "4096", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BACKLOG", ID: mqi.MQIACH_BACKLOG},
 	{Name: "JAASCFG", Type: TString, Doc: "name of a stanza in the JAAS configuration", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_JAAS_CONFIG", ID: mqi.MQCACH_JAAS_CONFIG},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip address", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MCAUSER", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "PORT", Type: TInt, Default: "1883", Max: 65535, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PORT", ID: mqi.MQIACH_PORT},
-	{Name: "PROTOCOL", Type: TListEnum, Default: "MQTTV311\x1fMQTTV3\x1fHTTP", MaxItems: 3, Enum: enum233, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PROTOCOL", ID: mqi.MQIACH_PROTOCOL},
+	{Name: "PROTOCOL", Type: TListEnum, Default: "MQTTV311\x1fMQTTV3\x1fHTTP", MaxItems: 3, Enum: enum167, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PROTOCOL", ID: mqi.MQIACH_PROTOCOL},
 	{Name: "SSLCAUTH", Type: TEnum, Default: "NEVER", Enum: enum234, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Doc: "CipherSpec or suite name", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLKEYP", Type: TString, Doc: "passphrase of the key store", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_KEY_PASSPHRASE", ID: mqi.MQCACH_SSL_KEY_PASSPHRASE, Hidden: true},
@@ -4010,7 +4021,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "CHANNEL", NeedName: NameGeneric, Priority: 1, Optional: []string{"CHLTYPE", "CMDSCOPE", "QSGDISP", "TYPE"}, Display: []string{"AFFINITY", "ALTDATE", "ALTTIME", "AMQPKA", "BACKLOG", "BATCHHB", "BATCHINT", "BATCHLIM", "BATCHSZ", "CERTLABL", "CHLTYPE", "CLNTWGHT", "CLUSNL", "CLUSTER", "CLWLPRTY", "CLWLRANK", "CLWLWGHT", "COMPHDR", "COMPMSG", "CONNAME", "CONVERT", "DEFRECON", "DESCR", "DISCINT", "HBINT", "JAASCFG", "KAINT", "LOCLADDR", "LONGRTY", "LONGTMR", "MAXINST", "MAXINSTC", "MAXMSGL", "MCANAME", "MCATYPE", "MCAUSER", "MODENAME", "MONCHL", "MRDATA", "MREXIT", "MRRTY", "MRTMR", "MSGDATA", "MSGEXIT", "NETPRTY", "NPMSPEED", "PASSWORD", "PORT", "PROPCTL", "PROTOCOL", "PUTAUT", "QMNAME", "RCVDATA", "RCVEXIT", "RESETSEQ", "SCYDATA", "SCYEXIT", "SENDDATA", "SENDEXIT", "SEQWRAP", "SHARECNV", "SHORTRTY", "SHORTTMR", "SSLCAUTH", "SSLCIPH", "SSLKEYP", "SSLKEYR", "SSLPEER", "STATCHL", "TMPMODEL", "TMPQPRFX", "TPNAME", "TPROOT", "TRPTYPE", "USECLTID", "USEDLQ", "USERID", "XMITQ"}, Success: "AMQ8414I", PCF: "MQCMD_INQUIRE_CHANNEL", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL},
 	{Verb: "DISPLAY", Object: "CHINIT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_INQUIRE_CHANNEL_INIT", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL_INIT},
 	{Verb: "DISPLAY", Object: "CHLAUTH", NeedName: NameGeneric, Priority: 1, Optional: []string{"ADDRESS", "CLNTUSER", "CMDSCOPE", "MATCH", "QMNAME", "SSLCERTI", "SSLPEER", "TYPE"}, Display: []string{"ADDRESS", "ADDRLIST", "ALTDATE", "ALTTIME", "CHCKCLNT", "CLNTUSER", "CUSTOM", "DESCR", "MCAUSER", "QMNAME", "SSLCERTI", "SSLPEER", "TYPE", "USERLIST", "USERSRC", "WARN"}, Success: "AMQ8878I", PCF: "MQCMD_INQUIRE_CHLAUTH_RECS", PCFNum: mqi.MQCMD_INQUIRE_CHLAUTH_RECS},
-	{Verb: "DISPLAY", Object: "CHSTATUS", NeedName: NameGeneric, Priority: 1, Optional: []string{"CHLDISP", "CLIENTID", "CMDSCOPE", "CONNAME", "CURRENT", "MONITOR", "NPMSPEED", "SAVED", "SHORT", "XMITQ"}, Display: []string{"AMQPKA", "BATCHES", "BATCHSZ", "BUFSRCVD", "BUFSSENT", "BYTSRCVD", "BYTSSENT", "CHLTYPE", "CHSTADA", "CHSTATI", "COMPHDR", "COMPMSG", "COMPRATE", "COMPTIME", "CONNECTIONS", "CURLUWID", "CURMSGS", "CURSEQNO", "CURSHCNV", "EXITTIME", "HBINT", "INDOUBT", "JOBNAME", "LOCLADDR", "LONGRTS", "LSTLUWID", "LSTMSGDA", "LSTMSGTI", "LSTSEQNO", "MAXSHCNV", "MCASTAT", "MCAUSER", "MONCHL", "MSGRCVD", "MSGS", "MSGSNT", "NETTIME", "NPMSPEED", "PORT", "RAPPLTAG", "RPRODUCT", "RQMNAME", "RVERSION", "SECPROT", "SHORTRTS", "SSLCERTI", "SSLCIPH", "SSLKEYDA", "SSLKEYTI", "SSLPEER", "SSLRKEYS", "STATCHL", "STATUS", "STOPREQ", "SUBSTATE", "TPROOT", "USECLTID", "XBATCHSZ", "XQMSGSA", "XQTIME"}, Success: "AMQ8417I", PCF: "MQCMD_INQUIRE_CHANNEL_STATUS", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL_STATUS},
+	{Verb: "DISPLAY", Object: "CHSTATUS", NeedName: NameGeneric, Priority: 1, Optional: []string{"CHLDISP", "CLIENTID", "CMDSCOPE", "CONNAME", "CURRENT", "MONITOR", "NPMSPEED", "SAVED", "SHORT", "SUMMARY", "XMITQ"}, Display: []string{"AMQPKA", "BATCHES", "BATCHSZ", "BUFSRCVD", "BUFSSENT", "BYTSRCVD", "BYTSSENT", "CHLSDATE", "CHLSTIME", "CHLTYPE", "CHSTADA", "CHSTATI", "CLNTUSER", "COMPHDR", "COMPMSG", "COMPRATE", "COMPTIME", "CONNECTIONS", "CURLUWID", "CURMSGS", "CURSEQNO", "CURSHCNV", "EXITTIME", "HBINT", "INDOUBT", "INDOUBTIN", "INDOUBTOUT", "JOBNAME", "KAINT", "LMSGDATE", "LMSGTIME", "LOCLADDR", "LONGRTS", "LSTLUWID", "LSTMSGDA", "LSTMSGTI", "LSTSEQNO", "MAXSHCNV", "MCASTAT", "MCAUSER", "MONCHL", "MSGRCVD", "MSGS", "MSGSNT", "NETTIME", "NPMSPEED", "PENDING", "PORT", "PROTOCOL", "RAPPLTAG", "RPRODUCT", "RQMNAME", "RVERSION", "SECPROT", "SHORTRTS", "SSLCERTI", "SSLCIPH", "SSLKEYDA", "SSLKEYTI", "SSLPEER", "SSLRKEYS", "STATCHL", "STATUS", "STOPREQ", "SUBSTATE", "TPROOT", "USECLTID", "XBATCHSZ", "XQMSGSA", "XQTIME"}, Success: "AMQ8417I", PCF: "MQCMD_INQUIRE_CHANNEL_STATUS", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL_STATUS},
 	{Verb: "DISPLAY", Object: "CLUSQMGR", NeedName: NameGeneric, Priority: 2, Optional: []string{"CHANNEL", "CLUSTER", "CMDSCOPE"}, Display: []string{"ALTDATE", "ALTTIME", "BATCHHB", "BATCHINT", "BATCHLIM", "BATCHSZ", "CLUSDATE", "CLUSTIME", "CLWLPRTY", "CLWLRANK", "CLWLWGHT", "COMPHDR", "COMPMSG", "CONNAME", "CONVERT", "DEFTYPE", "DESCR", "DISCINT", "HBINT", "KAINT", "LOCLADDR", "LONGRTY", "LONGTMR", "MAXMSGL", "MCANAME", "MCATYPE", "MCAUSER", "MODENAME", "MRDATA", "MREXIT", "MRRTY", "MRTMR", "MSGDATA", "MSGEXIT", "NETPRTY", "NPMSPEED", "PROPCTL", "PUTAUT", "QMID", "QMTYPE", "RCVDATA", "RCVEXIT", "SCYDATA", "SCYEXIT", "SENDDATA", "SENDEXIT", "SEQWRAP", "SHORTRTY", "SHORTTMR", "SSLCAUTH", "SSLCIPH", "SSLPEER", "STATUS", "SUSPEND", "TPNAME", "TRPTYPE", "USEDLQ", "VERSION", "XMITQ"}, Success: "AMQ8441I", PCF: "MQCMD_INQUIRE_CLUSTER_Q_MGR", PCFNum: mqi.MQCMD_INQUIRE_CLUSTER_Q_MGR},
 	{Verb: "DISPLAY", Object: "CMDSERV", NeedName: NameOptional, Priority: 3},
 	{Verb: "DISPLAY", Object: "COMMINFO", NeedName: NameGeneric, Priority: 2, Optional: []string{"TYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BRIDGE", "CCSID", "COMMEV", "DESCR", "ENCODING", "GRPADDR", "MCHBINT", "MCPROP", "MONINT", "MSGHIST", "NSUBHIST", "PORT", "TYPE"}, Success: "AMQ8861I", PCF: "MQCMD_INQUIRE_COMM_INFO", PCFNum: mqi.MQCMD_INQUIRE_COMM_INFO},
@@ -4460,7 +4471,6 @@ var foreignWords = [...]foreignWord{
 	{"QSTATUS", "PSTID", "z/OS"},
 	{"QSTATUS", "TASKNO", "z/OS"},
 	{"QSTATUS", "TRANSID", "z/OS"},
-	{"CHSTATUS", "KAINT", "z/OS"},
 	{"CHSTATUS", "MAXMSGL", "z/OS"},
 	{"CHSTATUS", "QMNAME", "z/OS"},
 	{"CHSTATUS", "SSLCERTU", "z/OS"},

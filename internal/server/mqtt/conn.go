@@ -23,6 +23,7 @@ type conn struct {
 	window        int // of messages in flight to the client
 	maxSize       int // of packets to the client
 	noProblemInfo bool
+	sentUser      string // for CLNTUSER
 	session       *session
 
 	in        packet.Reader

@@ -141,6 +141,7 @@ func (d *deliverer) endRound() error {
 		r.payload.free()
 		*r = round{packets: r.packets[:0]}
 	}()
+	d.s.showFlights()
 	if !r.syncFirst {
 		d.sendRound()
 	}
@@ -151,6 +152,7 @@ func (d *deliverer) endRound() error {
 		f.released = true
 	}
 	d.s.flights = slices.DeleteFunc(d.s.flights, func(f *flight) bool { return slices.Contains(r.finished, f) })
+	d.s.showFlights()
 	d.sendRound()
 	return nil
 }

@@ -58,7 +58,7 @@ func New(o portchannel.Options) *Engine {
 		conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
-		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT"}, o)
+		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", Describe: describe, Absent: e.absentRows}, o)
 	return e
 }
 

@@ -161,6 +161,7 @@ func (d *deliverer) returnFlights() {
 		_, member := d.s.Shares[f.group]
 		return f.group != "" && !member
 	})
+	d.s.showFlights()
 	if len(units) > 0 {
 		_ = d.mq.WithdrawDetached(units...) // it fails only if the connection has ended, which returns them too
 	}

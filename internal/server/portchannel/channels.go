@@ -45,6 +45,8 @@ type Protocol struct {
 	// These may be nil.
 	Unusable func(d *objdef.Def) error                                  // says why a channel cannot start
 	Describe func(row map[string]string, d *objdef.Def, client *Socket) // adds to a status row; client is nil for the channel's
+	// Absent returns the status rows of the disconnected clients that match an id.
+	Absent func(r *executor.Request, clientID string) []map[string]string
 }
 
 // Set is all channels of one type.

@@ -85,6 +85,7 @@ type Socket struct {
 	cancel         context.CancelCauseFunc
 	loggedIn       atomic.Bool
 	received, sent atomic.Int64
+	lastMessage    atomic.Int64 // in either direction, in Unix seconds
 
 	// These belong to the goroutine that reads.
 	ReadBy   time.Time // unless it is zero, a further deadline for Read
@@ -259,11 +260,13 @@ func (s *Socket) LoggedIn() bool { return s.loggedIn.Load() }
 // CountReceived counts messages that the client has put.
 func (s *Socket) CountReceived(n int) {
 	s.received.Add(int64(n))
+	s.noteMessages(n)
 	s.Channel.Received.Add(int64(n))
 }
 
 // CountSent counts messages to the client.
 func (s *Socket) CountSent(n int) {
 	s.sent.Add(int64(n))
+	s.noteMessages(n)
 	s.Channel.Sent.Add(int64(n))
 }

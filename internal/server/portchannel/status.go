@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -41,6 +42,9 @@ func (s *Set) StatusRows(r *executor.Request) (rows []map[string]string) {
 			}
 		}
 	}
+	if id != "" && host == "" && s.protocol.Absent != nil {
+		rows = append(rows, s.protocol.Absent(r, id)...)
+	}
 	return rows
 }
 
@@ -75,10 +79,24 @@ func (s *Set) channelRow(ch *Channel, d *objdef.Def, connections int) map[string
 }
 
 func (s *Set) clientRow(ch *Channel, c *Socket) map[string]string {
+	var last time.Time
+	if seconds := c.lastMessage.Load(); seconds != 0 {
+		last = time.Unix(seconds, 0).In(c.Started.Location())
+	}
 	return map[string]string{"CHANNEL": ch.Name, "CHLTYPE": s.Type(), "CURRENT": "YES", "STATUS": "RUNNING", "CLIENTID": c.ClientID,
 		"CONNAME": c.Host, "MCAUSER": c.User.User, "CHSTADA": objdef.DateOrBlank(c.Started), "CHSTATI": objdef.TimeOrBlank(c.Started),
-		"MSGRCVD": decimal(c.received.Load()), "MSGSNT": decimal(c.sent.Load())}
+		"MSGRCVD": decimal(c.received.Load()), "MSGSNT": decimal(c.sent.Load()),
+		"LSTMSGDA": objdef.DateOrBlank(last), "LSTMSGTI": objdef.TimeOrBlank(last)}
 }
+
+func (s *Socket) noteMessages(n int) {
+	if n > 0 {
+		s.lastMessage.Store(s.clock.Now().Unix())
+	}
+}
+
+// Client returns the protocol's side of the connection.
+func (s *Socket) Client() Client { return s.client }
 
 // matches applies a command's CLIENTID and CONNAME, either of which may be blank.
 func (s *Socket) matches(clientID, host string) bool {

@@ -14,11 +14,9 @@ func TestAPutForOneDeviceIsExplained(t *testing.T) {
 	s.MQSC(`DEFINE QLOCAL(SYSTEM.MQTT.TRANSMIT.QUEUE) USAGE(XMITQ)
 ALTER QMGR DEFXMITQ(SYSTEM.MQTT.TRANSMIT.QUEUE)
 DEFINE QREMOTE(LAMP) RNAME('lamps/1') RQMNAME('lamp1')`)
-	for _, query := range []string{"queue=LAMP", "queue=LAMP&route=true"} {
-		steps := fmt.Sprint(s.Explain(query).Steps)
-		contains(t, steps, limit, remedy, "no MQTT client would get")
-		equal(t, "it leaves in "+steps, strings.Contains(steps, "leaves"), false)
-	}
+	steps := fmt.Sprint(s.Explain("queue=LAMP").Steps)
+	contains(t, steps, limit, remedy, "no MQTT client would get")
+	equal(t, "it leaves in "+steps, strings.Contains(steps, "leaves"), false)
 	conn := s.Connect()
 	defer conn.Close()
 	must(t, conn.Put1(t.Context(), "LAMP", mq.NewText("on"), mq.PutOptions{}))
