@@ -113,7 +113,9 @@ func (h *host) Propagate(p esql.Propagation) error {
 	}
 	mode.local = mode.local || p.LocalEnvironment != h.run.OutputLocalEnvironment
 	mode.exceptions = mode.exceptions || p.ExceptionList != h.run.OutputExceptionList
-	a := mode.choose(h.input, assembly{p.Message, p.LocalEnvironment, p.ExceptionList})
+	input := h.input
+	input.root = h.run.InputRoot // without what the module has deleted
+	a := mode.choose(input, assembly{p.Message, p.LocalEnvironment, p.ExceptionList})
 	if p.Guarded {
 		h.worker.catchers++
 		defer func() { h.worker.catchers-- }()

@@ -67,15 +67,16 @@ type Module struct {
 	main  *routine
 
 	// The rest describes the code that Main reaches.
-	faults    Faults
-	warnings  Faults
-	bodies    bodyUse
-	inits     []stmt               // declarations, each after those it uses
-	frame     int                  // slots of the first stack frame
-	globals   map[*variableRef]int // the slots of the variables of schemas
-	shared    bool                 // uses SHARED variables or BEGIN ATOMIC
-	files     []string
-	externals []string
+	faults       Faults
+	warnings     Faults
+	bodies       bodyUse
+	inits        []stmt               // declarations, each after those it uses
+	frame        int                  // slots of the first stack frame
+	globals      map[*variableRef]int // the slots of the variables of schemas
+	deletesInput bool                 // has a DELETE in the input message
+	shared       bool                 // uses SHARED variables or BEGIN ATOMIC
+	files        []string
+	externals    []string
 }
 
 // Source is the text of one file.

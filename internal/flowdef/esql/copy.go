@@ -67,7 +67,7 @@ func (k copier) clone(top *Node) *Node {
 }
 
 func (k copier) alone(n *Node) *Node {
-	c := &Node{Type: n.Type, pristine: n.pristine, Namespace: n.Namespace, Name: n.Name, value: n.value}
+	c := &Node{Type: n.Type, pristine: n.pristine, base64: n.base64 && !k.generic, Namespace: n.Namespace, Name: n.Name, value: n.value}
 	if k.generic && !n.IsAnnotation() {
 		c.Type = n.Type.Class()
 	}
@@ -122,6 +122,7 @@ func (mem *Memory) assign(n, src *Node, weigh bool) error {
 	n.takeChildren(c)
 	c.SetDomain(n.Domain())
 	n.value, n.extra, n.pristine = c.value, c.extra, c.pristine && c.source() != nil
+	n.base64 = n.base64 || c.base64
 	switch {
 	case n.Type == JSONArray && n.first == nil && strings.TrimSpace(n.value.Plain()) != "": // an array cannot hold a value
 		n.setType(TypeNameValue)

@@ -414,6 +414,9 @@ func (x *fieldCall) eval(m *machine) (Value, error) {
 		if d := n.domainName(); n.Type.isElement() && (d == "XMLNS" || d == "XML") { // these domains have no fields
 			return Int(int64(TypeName)), nil
 		}
+		if n.base64 {
+			return Int(int64(n.Type | base64Binary)), nil
+		}
 		return Int(int64(n.Type)), nil
 	}
 	return n.content(), nil

@@ -55,7 +55,7 @@ func (m *machine) setName(n *Node, part string, v Value) error {
 	case part == "TYPE" && v.kind != Integer:
 		return fail(0, "TYPE is %s, an INTEGER like XMLNSC.Attribute is expected", v)
 	case part == "TYPE":
-		n.setType(Type(v.n))
+		n.declareType(Type(v.n))
 		return nil
 	case v.kind != Character && !v.IsNull():
 		return fail(0, "%s is %s, a CHARACTER is expected", part, v.withType())
@@ -185,7 +185,7 @@ func (m *machine) storeList(target *path, x expr) error {
 			c.SetDomain(n.Domain())
 		}
 		if w.hasType && w.typ != XMLElement {
-			c.Type = w.typ
+			c.Type, c.base64 = w.typ.cutBase64()
 		}
 		err := m.prepare(c, parent, func() error {
 			defer target.keepType(c, c.Type)
@@ -237,7 +237,7 @@ func (s *createStmt) exec(m *machine) (flow, error) {
 	}
 	n := &Node{Type: TypeName}
 	if s.repeat {
-		n.Type, n.Name, n.Namespace = at.Type, at.Name, at.Namespace
+		n.Type, n.base64, n.Name, n.Namespace = at.Type, at.base64, at.Name, at.Namespace
 	}
 	if s.domain != nil {
 		name, err := m.text(s.domain, "DOMAIN")
@@ -385,7 +385,7 @@ func (m *machine) applyNames(c *nameClause, n *Node) error {
 			return err
 		}
 		if w.hasType {
-			n.setType(w.typ)
+			n.declareType(w.typ)
 		}
 		if w.any {
 			return nil

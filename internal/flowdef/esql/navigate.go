@@ -73,7 +73,8 @@ func (w *nameTest) matches(c *Node) bool {
 	case w.typ == XMLElement:
 		return c.Type.isElement()
 	}
-	return w.typ == XMLNSCField && c.Type == XMLNSCCDataField
+	typ, _ := w.typ.cutBase64()
+	return typ == c.Type || typ == XMLNSCField && c.Type == XMLNSCCDataField
 }
 
 func (m *machine) matcher(e *pathElem) (matcher, error) {
@@ -285,7 +286,7 @@ func (m *machine) makeChild(n *Node, w *matcher, count int64) (*Node, error) {
 	}
 	c := &Node{Type: TypeName, Namespace: w.ns, Name: w.name}
 	if w.hasType && w.typ != XMLElement {
-		c.Type = w.typ
+		c.Type, c.base64 = w.typ.cutBase64()
 	}
 	if n == m.inv.OutputRoot {
 		c.SetDomain(w.name)

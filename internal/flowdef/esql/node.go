@@ -1,6 +1,7 @@
 package esql
 
 import (
+	"encoding/base64"
 	"strings"
 	"time"
 )
@@ -35,10 +36,24 @@ const (
 	xmlStandalone        = TypeNameValue | 0x1e
 	JSONObject           = TypeName
 	JSONArray            = TypeName | 0x1000
+
+	// base64Binary is added to the type of a field, attribute or value. A Node keeps it apart from its Type.
+	base64Binary Type = 0x10
 )
 
 // Class is the type without what belongs to a domain.
 func (t Type) Class() Type { return t & classMask }
+
+// cutBase64 returns the type without base64Binary, and whether it had that. Alone, base64Binary stands for a field.
+func (t Type) cutBase64() (Type, bool) {
+	switch base := t - base64Binary; base {
+	case 0:
+		return XMLNSCField, true
+	case XMLNSCField, XMLNSCCDataField, XMLNSCAttribute, XMLNSCValue, XMLNSCCDataValue:
+		return base, true
+	}
+	return t, false
+}
 
 // InStartTag reports whether the type is that of an XML attribute or namespace declaration.
 func (t Type) InStartTag() bool { return t == XMLNSCAttribute || t == XMLNSCNamespaceDecl }
@@ -52,8 +67,8 @@ var typeNames = map[string]Type{
 	"XMLNSC.VALUE": XMLNSCValue, "XMLNSC.PCDATAVALUE": XMLNSCValue, "XMLNSC.FIELD": XMLNSCField, "XMLNSC.PCDATAFIELD": XMLNSCField,
 	"XMLNSC.CDATAFIELD": XMLNSCCDataField, "XMLNSC.ATTRIBUTE": XMLNSCAttribute, "XMLNSC.SINGLEATTRIBUTE": XMLNSCAttribute,
 	"XMLNSC.DOUBLEATTRIBUTE": XMLNSCAttribute, "XMLNSC.COMMENT": XMLNSCComment, "XMLNSC.PROCESSINGINSTRUCTION": XMLNSCInstruction,
-	"XMLNSC.NAMESPACEDECL": XMLNSCNamespaceDecl,
-	"MQRFH2.FIELD":         TypeNameValue, "MQRFH2C.FIELD": TypeNameValue, "MQRFH2.BITSTREAM": TypeNameValue,
+	"XMLNSC.NAMESPACEDECL": XMLNSCNamespaceDecl, "XMLNSC.BASE64BINARY": base64Binary,
+	"MQRFH2.FIELD": TypeNameValue, "MQRFH2C.FIELD": TypeNameValue, "MQRFH2.BITSTREAM": TypeNameValue,
 	"JSON.OBJECT": JSONObject, "JSON.ARRAY": JSONArray,
 
 	"JSON.NAMEVALUE": TypeNameValue, "XMLNSC.ELEMENT": XMLElement, "XMLNSC.CDATAVALUE": XMLNSCCDataValue,
@@ -91,6 +106,7 @@ type Node struct {
 	Type            Type
 	pristine        bool // unchanged since it was parsed, and so is everything below
 	deleted         bool // the top of a part that was deleted, not detached
+	base64          bool // its type includes base64Binary
 	Namespace, Name string
 
 	value                           Value
@@ -135,6 +151,14 @@ func (n *Node) SetDomain(name string) {
 // Value is the element's own value.
 func (n *Node) Value() Value { return n.value }
 
+// XMLText is the value as XML has it. A BLOB is in hexadecimal, unless the element's type asks for base64.
+func (n *Node) XMLText() string {
+	if n.base64 && n.value.kind == Blob {
+		return base64.StdEncoding.EncodeToString([]byte(n.value.s))
+	}
+	return n.value.Plain()
+}
+
 // SetValue replaces it; the children stay.
 func (n *Node) SetValue(v Value) {
 	if n.value.padding = v.padding; n.value != v {
@@ -170,6 +194,16 @@ func (n *Node) isNull() bool {
 		c = c.next
 	}
 	return c == nil
+}
+
+// declareType is setType for a type that the program states.
+func (n *Node) declareType(t Type) {
+	t, encoded := t.cutBase64()
+	n.setType(t)
+	if n.base64 != encoded {
+		n.touch()
+		n.base64 = encoded
+	}
 }
 
 func (n *Node) setType(t Type) {

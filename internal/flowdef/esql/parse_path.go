@@ -166,10 +166,10 @@ func (p *parser) typeName() (Type, bool) {
 	return t, ok
 }
 
-// typeExpr reads an element type: its name or an INTEGER.
+// typeExpr reads an element type: its name, or an INTEGER such as a sum of types.
 func (p *parser) typeExpr() expr {
 	at := p.t.pos
-	if p.lookup(p.t.text) == nil || p.look(1).punct(".") {
+	if qualified := p.look(1).punct("."); qualified && !p.look(3).punct("+") || !qualified && p.lookup(p.t.text) == nil {
 		if t, ok := p.typeName(); ok {
 			return &literal{at, Int(int64(t))}
 		}

@@ -130,7 +130,7 @@ func (p *parser) positionWord() (position, bool) {
 }
 
 // fieldOrPosition reads FIELD f or FIRSTCHILD OF f.
-func (p *parser) fieldOrPosition() (position, *path) {
+func (p *parser) fieldOrPosition(check func(*path)) (position, *path) {
 	pos, ok := p.positionWord()
 	if ok {
 		p.need("OF")
@@ -138,7 +138,7 @@ func (p *parser) fieldOrPosition() (position, *path) {
 		p.expected("FIELD", "FIRSTCHILD OF", "LASTCHILD OF", "PREVIOUSSIBLING OF", "NEXTSIBLING OF")
 	}
 	f := p.fieldRef()
-	p.checkTarget(f)
+	check(f)
 	if f.many {
 		p.report(f.Pos, "[] is a list: one element is expected here")
 	}
@@ -154,7 +154,7 @@ func (p *parser) create() stmt {
 	if p.isAny("FUNCTION", "PROCEDURE", "COMPUTE", "FILTER", "MODULE") {
 		p.syntax(p.t.pos, "a routine or module cannot begin inside another: is END; missing?")
 	}
-	s.pos, s.of = p.fieldOrPosition()
+	s.pos, s.of = p.fieldOrPosition(p.checkTarget)
 	p.checkBody(s.of)
 	if p.accept("AS") {
 		s.as = p.reference("CREATE … AS")
@@ -289,9 +289,19 @@ func (p *parser) delete() stmt {
 	if p.is("FROM") {
 		p.refuse("DELETE FROM", noDatabases)
 	}
-	s.pos, s.of = p.fieldOrPosition()
+	s.pos, s.of = p.fieldOrPosition(p.checkDeleted)
 	p.finish(&s.stmtPos)
 	return s
+}
+
+// checkDeleted is checkTarget for DELETE, with which a Compute module may also free parts of its input message.
+func (p *parser) checkDeleted(t *path) {
+	isInput := t.root == rootInputRoot || t.root == rootInputBody || t.root == rootInputProperties
+	if t.v == nil && isInput && correlation[strings.ToUpper(t.name)].kind == Compute && p.rt != nil {
+		p.rt.deletesInput = true
+		return
+	}
+	p.checkTarget(t)
 }
 
 // reference reads the name of a REFERENCE variable.

@@ -10,7 +10,8 @@ import (
 
 // Invocation is all that a run sees. Trees that are nil are made, and are there when Run returns.
 type Invocation struct {
-	// A Filter's Root, LocalEnvironment and ExceptionList are the input trees.
+	// A Filter's Root, LocalEnvironment and ExceptionList are the input trees. Run replaces InputRoot with a copy if the module deletes
+	// from it.
 	InputRoot, InputLocalEnvironment, InputExceptionList    *Node
 	OutputRoot, OutputLocalEnvironment, OutputExceptionList *Node
 	Environment                                             *Node
@@ -182,6 +183,9 @@ type machine struct {
 func (m *Module) Run(inv *Invocation) (Outcome, error) {
 	if len(m.faults) > 0 {
 		return False, m.faults
+	}
+	if m.deletesInput && inv.InputRoot != nil { // other branches of the flow, and its error paths, need the whole message
+		inv.InputRoot = inv.InputRoot.Clone()
 	}
 	x := m.newMachine(inv)
 	defer x.finish()

@@ -170,7 +170,7 @@ func (w *xmlWriter) startTag(n *esql.Node, outer int) (name string) {
 	for c := n.First(); c != nil && w.err == nil; c = c.Next() {
 		if c.Type == esql.XMLNSCAttribute {
 			w.fail(w.memory.Poll())
-			attrs = append(attrs, attribute{w.qualified(c), c.Value().Plain()})
+			attrs = append(attrs, attribute{w.qualified(c), c.XMLText()})
 		}
 	}
 	if len(attrs) > 1 && !n.Pristine() {
@@ -248,7 +248,7 @@ func (w *xmlWriter) attribute(name, value string) {
 }
 
 func (w *xmlWriter) text(n *esql.Node) {
-	text, cdata := n.Value().Plain(), n.Type == esql.XMLNSCCDataField || n.Type == esql.XMLNSCCDataValue
+	text, cdata := n.XMLText(), n.Type == esql.XMLNSCCDataField || n.Type == esql.XMLNSCCDataValue
 	if cdata && !strings.ContainsFunc(text, func(r rune) bool { return r == '\r' || illegal(r) || w.lacks(r) }) {
 		w.write("<![CDATA[", strings.ReplaceAll(text, "]]>", "]]]]><![CDATA[>"), "]]>")
 	} else {
