@@ -233,7 +233,7 @@ func (f *flow) checkReplyQueues(found *graph.Findings) {
 // record logs the findings of START FLOW and keeps them for WARN and LASTERR.
 func (f *flow) record(found graph.Findings) {
 	for _, x := range found {
-		f.log.WithLevel(findingLevels[x.Severity]).Msgf("starting flow %s: %s", f.graph.Name, x)
+		f.log.WithLevel(findingLevels[x.Severity]).Msgf("starting flow %s: %s", f.title(), x)
 		if x.Severity == graph.Error {
 			f.lastError = cmp.Or(f.lastError, x.String())
 		}

@@ -184,14 +184,14 @@ func (f *flow) logf(level zerolog.Level, n *node, format string, args ...any) {
 // logAs is logf with a message identifier, which puts the event in the error log too.
 func (f *flow) logAs(id string, level zerolog.Level, n *node, format string, args ...any) {
 	summarise := func(left int) {
-		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %d similar entries were suppressed", f.graph.Name, n.Name, left)
+		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %d similar entries were suppressed", f.title(), n.title(), left)
 	}
 	if f.repeats.Allow(n.Name+format, summarise) {
 		event := f.log.WithLevel(level).Str("node", n.Name)
 		if id != "" {
 			event.Str(obs.FieldAMQ, id)
 		}
-		event.Msgf("flow %s node %s: %.2000s", f.graph.Name, n.Name, fmt.Sprintf(format, args...))
+		event.Msgf("flow %s node %s: %.2000s", f.title(), n.title(), fmt.Sprintf(format, args...))
 	}
 }
 
@@ -200,6 +200,10 @@ func (f *flow) reportError(n *node, err error) {
 	f.logf(zerolog.ErrorLevel, n, "%v", err)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.lastError = fmt.Sprintf("node %s: %.900s", n.Name, err.Error())
+	f.lastError = fmt.Sprintf("node %s: %.900s", n.title(), err.Error())
 	f.lastPlace = placeOf(n, err)
 }
+
+func (f *flow) title() string { return graph.Title(f.graph.Name, f.def.Get("DESCR")) }
+
+func (n *node) title() string { return graph.Title(n.Name, n.Get("DESCR")) }

@@ -73,7 +73,7 @@ func (w *worker) checkDestination(d destination, chosen bool) error {
 
 // placeOf describes an error for someone who may not read the message that caused it.
 func placeOf(n *node, err error) string {
-	text := "node " + n.Name + " failed"
+	text := "node " + n.title() + " failed"
 	if e, ok := errors.AsType[*esql.Exception](err); ok {
 		if e.Line > 0 {
 			text += fmt.Sprintf(" at %s:%d:%d", e.File, e.Line, e.Col)

@@ -74,7 +74,7 @@ func (in *httpInput) process(w *worker, c *call, terminal string) {
 	if e, ok := errors.AsType[*exception](err); ok {
 		failed = e.node
 	}
-	in.flow.engine.calls.answer(c.ID, httpmsg.Fault(http.StatusInternalServerError, "flow %s: %s", in.flow.graph.Name, placeOf(failed, err)))
+	in.flow.engine.calls.answer(c.ID, httpmsg.Fault(http.StatusInternalServerError, "flow %s: %s", in.flow.title(), placeOf(failed, err)))
 }
 
 func (in *httpInput) route(w *worker, c *call, terminal string) error {

@@ -34,10 +34,22 @@ func (e *Engine) displayFlowStatus(r *executor.Request) *attr.Reply {
 			if view == "FLOW" {
 				values["LASTERR"] = f.errorFor(r.Identity())
 			}
+			f.describe(values, c)
 			rows = append(rows, values)
 		}
 	}
-	return show(c, rows, "TYPE", "STATUS", "FNODE", "FROM", "FTERM", "TO", "TTERM", "THREAD")
+	return show(c, rows, "DESCR", "TYPE", "STATUS", "FNODE", "FROM", "FTERM", "TO", "TTERM", "THREAD")
+}
+
+// describe adds the DESCR of the row's node, or else of the flow, if the command names it or an import has shortened the name.
+func (f *flow) describe(values row, c *attr.Command) {
+	name, descr := f.graph.Name, f.def.Get("DESCR")
+	if n := f.nodes[values["FNODE"]]; n != nil {
+		name, descr = n.Name, n.Get("DESCR")
+	}
+	if c.Has("DESCR") || c.Where != nil && c.Where.Key == "DESCR" || descr != "" && (c.Has("ALL") || graph.IsShortened(name)) {
+		values["DESCR"] = descr
+	}
 }
 
 // FailedFlows returns the sorted names of the flows whose last start failed. No other error stops a flow.

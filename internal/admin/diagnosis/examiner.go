@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -91,6 +92,19 @@ func (e *Examiner) ofFailedFlows() (list []Finding) {
 	}
 	for _, name := range e.Flows.FailedFlows() {
 		list = append(list, newFinding(true, "flow", name, failedToStart, "DISPLAY FLSTATUS('"+name+"') LASTERR shows why"))
+	}
+	return list
+}
+
+// describeFlows begins the findings of flows whose names an import has shortened with their DESCR.
+func (e *Examiner) describeFlows(list []Finding) []Finding {
+	for i, f := range list {
+		if f.Kind != "flow" || !graph.IsShortened(f.Name) {
+			continue
+		}
+		if o := e.Manager.Lookup(graph.ClassFlow, f.Name); o != nil && o.Def() != nil && o.Def().Get("DESCR") != "" {
+			list[i].Cause = o.Def().Get("DESCR") + ": " + f.Cause
+		}
 	}
 	return list
 }

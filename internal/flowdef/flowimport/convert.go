@@ -18,6 +18,7 @@ const (
 	maxInstances = 255
 	maxSources   = 256
 	maxLabel     = 256
+	maxDescr     = 64
 )
 
 // Flow is the translation of one flow file. It is left out of the script if Problems has errors.
@@ -98,7 +99,7 @@ func (f *Flow) addNode(n *flatNode) {
 		}
 	}
 	if label := printable(n.label); label != n.name {
-		node.Attrs["DESCR"] = clip(label, maxLabel)
+		node.Attrs["DESCR"] = tail(label, maxLabel)
 	}
 	f.resolveModule(n, node.Attrs)
 	f.resolvePolicy(n, node.Attrs)

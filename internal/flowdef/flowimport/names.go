@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"regexp"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 )
 
 const maxName = 48
@@ -20,6 +22,23 @@ func objectName(label string) string {
 		return fmt.Sprintf("%s_%08x", name[:maxName-9], crc32.ChecksumIEEE([]byte(label)))
 	}
 	return name
+}
+
+// tail shortens a label for DESCR. It keeps the end, which objectName drops.
+func tail(label string, size int) string {
+	const omitted = "..."
+	if len(label) <= size {
+		return label
+	}
+	return omitted + strings.TrimLeft(strings.ToValidUTF8(label[len(label)-size+len(omitted):], ""), ".")
+}
+
+// describe gives a FLOW or ESQL object whose name is shortened the end of its file's path as DESCR.
+func describe(attrs properties, name string, f *file) properties {
+	if graph.IsShortened(name) {
+		attrs["DESCR"] = tail(printable(f.pathInProject()), maxDescr)
+	}
+	return attrs
 }
 
 // namer hands out object names that differ in more than case.

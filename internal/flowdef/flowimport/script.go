@@ -79,7 +79,7 @@ func (r *Result) Script() string {
 		}
 	}
 	for _, o := range r.sources {
-		objects = append(objects, definition{"ESQL", o.name, properties{"SRCFILE": o.fileName()}}.String())
+		objects = append(objects, definition{"ESQL", o.name, describe(properties{"SRCFILE": o.fileName()}, o.name, o.file)}.String())
 	}
 	writeSection(&b, stops)
 	writeSection(&b, objects)
@@ -122,7 +122,7 @@ func (f *Flow) write(b *strings.Builder, sources []esqlObject) {
 	if f.manual {
 		attrs["AUTOSTART"] = "NO"
 	}
-	b.WriteString("\n" + definition{"FLOW", f.Name, attrs}.String())
+	b.WriteString("\n" + definition{"FLOW", f.Name, describe(attrs, f.Name, f.source.file)}.String())
 	for _, n := range f.Nodes {
 		b.WriteString(f.nodeDefinition(n).String())
 	}

@@ -3733,6 +3733,7 @@ var attrs53 = []Attr{
 	{Name: "LASTERR", Type: TString, MaxLen: 1024, Display: Yes},
 	{Name: "LASTMSGD", Type: TDate, Display: Yes},
 	{Name: "LASTMSGT", Type: TTime, Display: Yes},
+	{Name: "DESCR", Type: TString, Doc: "of the row's node, or else of the flow; always shown for a name that an import has shortened", MaxLen: 256, Display: Yes},
 }
 
 // AGGRSTATUS
@@ -4029,7 +4030,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "ENTAUTH", NeedName: NameNone, Priority: 2, Required: []string{"PRINCIPAL|GROUP", "OBJTYPE"}, Optional: []string{"GROUP", "OBJNAME", "OBJTYPE", "PRINCIPAL", "SERVCOMP"}, Display: []string{"AUTHLIST", "ENTITY", "ENTTYPE", "OBJTYPE"}, Success: "AMQ8865I", PCF: "MQCMD_INQUIRE_ENTITY_AUTH", PCFNum: mqi.MQCMD_INQUIRE_ENTITY_AUTH},
 	{Verb: "DISPLAY", Object: "ESQL", NeedName: NameGeneric, Priority: 2, Display: []string{"ALTDATE", "ALTTIME", "DESCR", "LINES", "MODULES", "SHA256", "SOURCE", "SRCFILE"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FLOW", NeedName: NameGeneric, Priority: 2, Display: []string{"ADDINST", "ALTDATE", "ALTTIME", "APPLNAME", "AUTOSTART", "HTTPGRP", "HTTPUSER", "MAXTIME", "USERID", "DESCR", "ESQL"}, Success: "AMQ8983I"},
-	{Verb: "DISPLAY", Object: "FLSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AVGUSEC", "BACKOUTS", "COMPAT", "EXCEPTIONS", "EXCS", "FNODE", "FROM", "FTERM", "INFLIGHT", "INPUTS", "LASTERR", "LASTMSGD", "LASTMSGT", "MSGS", "MSGSIN", "MSGSOUT", "NTYPE", "POOLUSE", "BUSYTIME", "ROLE", "STATE", "STATUS", "THREAD", "THREADMAX", "THREADS", "TO", "TTERM", "TYPE", "WAITTHRD", "WARN"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "FLSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AVGUSEC", "BACKOUTS", "COMPAT", "DESCR", "EXCEPTIONS", "EXCS", "FNODE", "FROM", "FTERM", "INFLIGHT", "INPUTS", "LASTERR", "LASTMSGD", "LASTMSGT", "MSGS", "MSGSIN", "MSGSOUT", "NTYPE", "POOLUSE", "BUSYTIME", "ROLE", "STATE", "STATUS", "THREAD", "THREADMAX", "THREADS", "TO", "TTERM", "TYPE", "WAITTHRD", "WARN"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FNODE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FLOW"}, Display: []string{"AGGRNAME", "ALLMSGS", "ALTDATE", "ALTTIME", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "ADDHDR", "CLNTWAIT", "DELHDR", "MAXMSGL", "SETHDR", "TOPICOBJ", "URLPATH", "WAITINT"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FWIRE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FROM", "TO"}, Display: []string{"ALTDATE", "ALTTIME", "DEFORDER", "FROM", "FTERM", "SEQ", "TO", "TTERM"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL", "ROLE", "DIRECT", "DIRMSGS", "ETCDMSGS", "CHLMSGS"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
