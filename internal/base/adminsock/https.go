@@ -15,7 +15,6 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -23,8 +22,6 @@ const (
 	connectTimeout  = 10 * time.Second // for the TCP connection, and again for the TLS handshake
 	greetingTimeout = 30 * time.Second
 	idleTimeout     = 100 * time.Second // shorter than the server's
-	// silenceLimit is how long the other machine may acknowledge nothing before the link counts as broken.
-	silenceLimit = time.Minute
 	// loginAfter is how many requests carry the password before the client logs in. A short command thus leaves no login behind.
 	loginAfter = 3
 
@@ -52,12 +49,10 @@ type link struct {
 }
 
 // NewHTTPS returns a client of an HTTPS port. It follows no redirect. A proxy from HTTPS_PROXY sees only the encrypted connection.
-func NewHTTPS(s Server) *Client { return newHTTPS(s, silenceLimit) }
+func NewHTTPS(s Server) *Client { return newHTTPS(s, SilenceLimit) }
 
 func newHTTPS(s Server, silence time.Duration) *Client {
-	dialer := net.Dialer{Timeout: connectTimeout,
-		Control:         func(_, _ string, c syscall.RawConn) error { return limitSilence(c, silence) },
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silence / 4, Interval: silence / 4, Count: 3}}
+	dialer := net.Dialer{Timeout: connectTimeout}
 	return &Client{link: &link{Server: s}, http: http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
@@ -66,7 +61,9 @@ func newHTTPS(s Server, silence time.Duration) *Client {
 				if err != nil {
 					return nil, err
 				}
-				return watch(conn), nil
+				w := watch(conn)
+				LimitSilence(conn.(*net.TCPConn), silence, w.timeOut)
+				return w, nil
 			}}}}
 }
 

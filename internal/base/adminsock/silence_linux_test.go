@@ -17,7 +17,7 @@ import (
 
 // dropPackets makes a connection ignore all that arrives, like a machine that has lost its power.
 func dropPackets(conn net.Conn) error {
-	raw, err := conn.(*tls.Conn).NetConn().(*net.TCPConn).SyscallConn()
+	raw, err := conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
 					_ = http.NewResponseController(w).Flush() // which acknowledges the request
 				}
 				if r.URL.Path == silentAfter {
-					if err := dropPackets(r.Context().Value(connKey{}).(net.Conn)); err != nil {
+					if err := dropPackets(r.Context().Value(connKey{}).(*tls.Conn).NetConn()); err != nil {
 						t.Error(err)
 					}
 				}
@@ -66,6 +66,48 @@ func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
 			broken, _ := errors.AsType[*LinkError](err)
 			timedOut := broken != nil && errors.Is(broken.Cause, unix.ETIMEDOUT) && broken.Outcome == "the change may have been made"
 			if silentAfter == "" && err != nil || silentAfter != "" && !timedOut {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestAFullWindowIsNotSilence(t *testing.T) {
+	const limit = time.Second
+	for name, dies := range map[string]bool{"paused": false, "paused and then gone": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.Close()
+			reader, err := net.Dial("tcp", l.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer reader.Close()
+			writer, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer writer.Close()
+			LimitSilence(writer.(*net.TCPConn), limit, func() { writer.Close() })
+			_ = writer.SetWriteDeadline(time.Now().Add(limit / 4))
+			for err == nil { // until the window is full
+				_, err = writer.Write(make([]byte, 1<<20))
+			}
+			if dies {
+				err = dropPackets(reader)
+			} else {
+				time.Sleep(4 * limit)
+				_, err = reader.Write([]byte("x"))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = writer.SetReadDeadline(time.Now().Add(time.Minute)) // only catches a hang
+			if _, err := writer.Read(make([]byte, 1)); dies != errors.Is(err, net.ErrClosed) || !dies && err != nil {
 				t.Errorf("got %v", err)
 			}
 		})

@@ -3,9 +3,10 @@
 package adminsock
 
 import (
-	"syscall"
+	"errors"
+	"net"
 	"time"
 )
 
-// limitSilence leaves unacknowledged data to the system's own limit.
-func limitSilence(syscall.RawConn, time.Duration) error { return nil }
+// unansweredFor leaves unacknowledged data to the system's own limit.
+func unansweredFor(*net.TCPConn) (time.Duration, error) { return 0, errors.ErrUnsupported }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/base/ctxio"
 )
@@ -29,6 +30,29 @@ func watch(conn net.Conn) *watchedConn {
 func (c *watchedConn) Close() error {
 	defer c.cancel(errBroken)
 	return c.Conn.Close()
+}
+
+// timeOut closes the connection, whose reads and writes then fail as if the system had given up.
+func (c *watchedConn) timeOut() {
+	c.cancel(syscall.ETIMEDOUT)
+	c.Conn.Close()
+}
+
+func (c *watchedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	return n, c.explain(err)
+}
+
+func (c *watchedConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	return n, c.explain(err)
+}
+
+func (c *watchedConn) explain(err error) error {
+	if err != nil && errors.Is(context.Cause(c.open), syscall.ETIMEDOUT) {
+		return syscall.ETIMEDOUT
+	}
+	return err
 }
 
 // watched returns the connection below any layers of TLS.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
@@ -46,6 +47,9 @@ func (a Admins) Identify(p peercred.Peer) auth.Identity {
 // one over TCP, has an identity without rights.
 func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 	exchange.LimitUnsent(c)
+	if tcp, ok := peercred.Socket(c).(*net.TCPConn); ok { // a get whose client is gone would keep its messages locked
+		adminsock.LimitSilence(tcp, adminsock.SilenceLimit, func() { tcp.Close() })
+	}
 	pid := 0
 	id := auth.Identity{User: "nobody", UID: -1, Origin: "http"}
 	if s.opt.LoopbackAdmin && c.LocalAddr().Network() == "tcp" {
