@@ -62,14 +62,22 @@ func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, surv
 	return list
 }
 
-// matchRemedy is the remedy for what mainly keeps the matching children. It spares those that something else keeps.
+// matchRemedy is the remedy for what mainly keeps the matching children. It spares those that something else keeps, and odd names.
 func matchRemedy(ctx context.Context, m *qmgr.Manager, r Request, survey *pubsub.Survey) Remedy {
 	if len(survey.Matches) == 0 {
 		return Remedy{Effect: fmt.Sprintf("No branch matches '%s'.", shorten(r.Match, 200))}
 	}
 	p := planner{m: m, branch: r.BranchID, total: &survey.Matched, match: r.Match}
 	p.matches = slices.DeleteFunc(survey.Matches, func(b pubsub.MatchedBranch) bool { return b.KeptBy != p.total.KeptBy })
-	return p.main(ctx)
+	spared := ""
+	if p.total.KeptBy != pubsub.KeptByTreeLife { // whose remedy is for the whole tree
+		p.matches, spared = spareOddNames(p.matches)
+	}
+	remedy := p.main(ctx)
+	if len(remedy.Commands) > 0 {
+		remedy.Effect += spared
+	}
+	return remedy
 }
 
 func (p *planner) leafHolders(ctx context.Context) (subs []*pubsub.Sub, publishers []string) {

@@ -333,3 +333,31 @@ func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 		}
 	})
 }
+
+func TestAMatchSparesNamesOfAnotherForm(t *testing.T) {
+	for format, odd := range map[string][]string{
+		"cart.%d.total": {"cart.1.limit", "cart.default.total", "cart.settings"},
+		"cart-%04x":     {"cart-settings"},
+		"cart%d":        {"cartography"},
+		"cart.%c.total": {"cart.settings"},
+	} {
+		withRig(t, func(r *rig) {
+			for _, name := range odd {
+				r.publish("shop", name, 1)
+			}
+			for i := range 40 {
+				r.publish("shop", fmt.Sprintf(format, 0xac00+i), 1)
+			}
+			v, err := branches.Of(t.Context(), r.Manager,
+				branches.Request{BranchID: pubsub.BranchID{Root: true}, Match: "cart", Limit: 5, Commands: true})
+			r.check(err)
+			r.want(v.MatchRemedy.Effect, "Removes 40 retained", "another form than most: '"+strings.Join(odd, "', '")+"'.")
+			for _, command := range v.MatchRemedy.Commands {
+				r.OK(command)
+			}
+			if left := r.view("").Total.Retained; left != int64(len(odd)) {
+				t.Errorf("%s: %d publications are left", format, left)
+			}
+		})
+	}
+}
