@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -13,10 +15,13 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
@@ -57,8 +62,15 @@ func preparePuts(t *testing.T, data string, units int) {
 // shownBy returns all that a command shows at a terminal.
 func (r *remoteRig) shownBy(line string) string {
 	r.t.Helper()
+	return r.shownWith(line, nil)
+}
+
+// shownWith is shownBy with an input other than the terminal.
+func (r *remoteRig) shownWith(line string, input io.Reader) string {
+	r.t.Helper()
 	cmd := r.command(line)
-	screen, err := pty.Start(cmd)
+	cmd.Stdin = input
+	screen, err := pty.StartWithAttrs(cmd, nil, &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 1})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -112,5 +124,31 @@ REFRESH SECURITY TYPE(CONNAUTH)`)
 	}
 	for program, screen := range screens {
 		screen.expect("", "Removed 2 messages from "+program+".")
+	}
+}
+
+func TestDeadLetterHandlerGivesTotalsAtATerminal(t *testing.T) {
+	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir()}
+	t.Cleanup(func() { testnet.KillAll(r.data) })
+	r.must("qmgrd start QM1 --create --detach", "")
+	r.mqsc("DEFINE QLOCAL(DLQ)\nDEFINE QLOCAL(OK)\nALTER QMGR DEADQ(DLQ)")
+	socket := adminsock.NewForAnyUser(paths.Socket(r.data, "QM1"))
+	for queue, count := range map[string]int{"OK": 1, "MOVED": 2, "JUNK": 3, "MISSING": 4} {
+		for range count {
+			resp, err := socket.Do(t.Context(), adminsock.Request{Method: http.MethodPost, Path: api.UndeliverablePath,
+				Query: url.Values{"queue": {queue}, "reason": {"2085"}}, Body: strings.NewReader("x")})
+			if err != nil || resp.StatusCode != http.StatusNoContent {
+				t.Fatal(resp, err)
+			}
+			resp.Body.Close()
+		}
+	}
+	const rules = "WAIT(NO)\nDESTQ(MOVED) ACTION(FWD) FWDQ(OK)\nDESTQ(JUNK) ACTION(DISCARD)\nACTION(RETRY)\n"
+	const want = "10 messages: 1 retried, 2 forwarded, 3 discarded, 4 left on the queue.\r\n"
+	if got := r.shownWith("qmgrd dlqhandler QM1", strings.NewReader(rules)); !strings.HasSuffix(got, want) {
+		t.Error(got)
+	}
+	if got := r.run("qmgrd dlqhandler QM1", rules); strings.Contains(fmt.Sprint(got), "retried") {
+		t.Errorf("a pipe got: %v", got)
 	}
 }

@@ -18,18 +18,30 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
+// Outcome is what has finally become of a message.
+type Outcome string
+
+// The outcomes. Undecided accompanies a failed attempt.
+const (
+	Undecided Outcome = ""
+	Retried   Outcome = "retried"
+	Forwarded Outcome = "forwarded"
+	Discarded Outcome = "discarded"
+	Left      Outcome = "left"
+)
+
 // deadHandler works through a dead-letter queue by a rule table. Each message is looked at with a browse; what a rule
 // does with it is one unit of work.
 type deadHandler struct {
-	c     *qmgr.Conn
-	clock clock.Clock
-	t     *Table
-	queue string
-	qmgr  string
-	base  string // the local queue that queue resolves to
-	in    qmgr.Handle
-	say   func(format string, args ...any)
-	state map[mqi.Token]*deadState
+	c      *qmgr.Conn
+	clock  clock.Clock
+	t      *Table
+	queue  string
+	qmgr   string
+	base   string // the local queue that queue resolves to
+	in     qmgr.Handle
+	report func(Outcome, string)
+	state  map[mqi.Token]*deadState
 }
 
 // deadState is what is remembered of a message between passes.
@@ -54,9 +66,8 @@ type deadMessage struct {
 var removeUnderCursor = mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT, Limit: 1}
 
 // Run runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
-// blank: INPUTQ of the table, else DEADQ. say is told what is done with each message.
-func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table,
-	say func(format string, args ...any)) error {
+// blank: INPUTQ of the table, else DEADQ. report is told what is done with each message.
+func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table, report func(Outcome, string)) error {
 	if queue = strings.TrimSpace(queue); queue == "" {
 		queue = t.InputQ
 	}
@@ -81,7 +92,8 @@ func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t
 	if err != nil {
 		return err
 	}
-	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, say: say, state: map[mqi.Token]*deadState{}}
+	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, report: report,
+		state: map[mqi.Token]*deadState{}}
 	for {
 		if err := h.pass(ctx); err != nil {
 			return err
@@ -91,6 +103,10 @@ func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t
 			return err
 		}
 	}
+}
+
+func (h *deadHandler) say(outcome Outcome, format string, args ...any) {
+	h.report(outcome, fmt.Sprintf(format, args...))
 }
 
 // pass looks at every message once.
@@ -148,7 +164,7 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 	}
 	var err error
 	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
-		h.say("message %X left on the queue: it has no dead-letter header", d.md.MsgID[:])
+		h.say(Left, "message %X left on the queue: it has no dead-letter header", d.md.MsgID[:])
 		st.done = true
 		return nil
 	}
@@ -158,7 +174,7 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			continue
 		}
 		if r.action == deadIgnore {
-			h.say("message %X left on the queue: the rule at line %d ignores it", d.md.MsgID[:], r.line)
+			h.say(Left, "message %X left on the queue: the rule at line %d ignores it", d.md.MsgID[:], r.line)
 			st.done = true
 			return nil
 		}
@@ -168,20 +184,20 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			return err
 		}
 		if mover.Classify(rc).MustWait() { // the next rule might discard a sound message
-			h.say("message %X: the action at line %d failed with reason %d (%s), which does not count as an attempt", d.md.MsgID[:], r.line,
-				int32(rc), rc.Name())
+			h.say(Undecided, "message %X: the action at line %d failed with reason %d (%s), which does not count as an attempt",
+				d.md.MsgID[:], r.line, int32(rc), rc.Name())
 			st.next = now.Add(max(h.t.RetryInt, time.Second))
 			return nil
 		}
 		st.tries++
-		h.say("message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line, int32(rc),
-			rc.Name(), st.tries, r.retry)
+		h.say(Undecided, "message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line,
+			int32(rc), rc.Name(), st.tries, r.retry)
 		if st.tries < r.retry {
 			st.next = now.Add(h.t.RetryInt)
 			return nil
 		}
 	}
-	h.say("message %X left on the queue: no more rules match", d.md.MsgID[:])
+	h.say(Left, "message %X left on the queue: no more rules match", d.md.MsgID[:])
 	st.done = true
 	return nil
 }
@@ -271,7 +287,7 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi
 		case rc != 0:
 			return rc, h.c.Backout(ctx)
 		case loops: // not a failure, or the next rule might discard a message that this one was meant to keep
-			h.say("message %X left on the queue: the rule at line %d forwards it to the input queue", d.md.MsgID[:], r.line)
+			h.say(Left, "message %X left on the queue: the rule at line %d forwards it to the input queue", d.md.MsgID[:], r.line)
 			return 0, h.c.Withdraw(ctx)
 		}
 	} else {
@@ -281,9 +297,13 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi
 		return 0, err
 	}
 	if ok {
-		h.say("message %X put on %s by the rule at line %d", d.md.MsgID[:], queueAt(queue, qmgr), r.line)
+		outcome := Forwarded
+		if r.action == deadRetry {
+			outcome = Retried
+		}
+		h.say(outcome, "message %X put on %s by the rule at line %d", d.md.MsgID[:], queueAt(queue, qmgr), r.line)
 	} else {
-		h.say("message %X discarded by the rule at line %d", d.md.MsgID[:], r.line)
+		h.say(Discarded, "message %X discarded by the rule at line %d", d.md.MsgID[:], r.line)
 	}
 	return 0, nil
 }

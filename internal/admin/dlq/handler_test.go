@@ -2,7 +2,6 @@ package dlq_test
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -64,17 +63,17 @@ func (r *deadRig) handle(rules string) {
 }
 
 func (r *deadRig) run(ctx context.Context, rules string) error {
-	return runHandler(ctx, r.Manager, rules, func(f string, a ...any) {
-		r.said = append(r.said, fmt.Sprintf(f, a...))
+	return runHandler(ctx, r.Manager, rules, func(text string) {
+		r.said = append(r.said, text)
 	})
 }
 
-func runHandler(ctx context.Context, m *qmgr.Manager, rules string, say func(string, ...any)) error {
+func runHandler(ctx context.Context, m *qmgr.Manager, rules string, say func(string)) error {
 	table, err := dlq.ParseTable(strings.NewReader(rules))
 	if err != nil {
 		return err
 	}
-	return dlq.Run(ctx, m, auth.Identity{User: "op", Admin: true}, "", table, say)
+	return dlq.Run(ctx, m, auth.Identity{User: "op", Admin: true}, "", table, func(_ dlq.Outcome, text string) { say(text) })
 }
 
 func wantRC(t testing.TB, err error, want mqi.RC) {
@@ -121,8 +120,8 @@ func TestDeadLetterForwardedToItsOwnQueueStays(t *testing.T) {
 		r.bury("text", "A", mqi.MQRC_Q_FULL)
 		ctx, cancel := context.WithCancel(bg)
 		err := runHandler(ctx, r.Manager, "WAIT(NO)\nACTION(FWD) "+target+"\nACTION(DISCARD)",
-			func(format string, _ ...any) {
-				if r.said = append(r.said, format); len(r.said) > 1 {
+			func(text string) {
+				if r.said = append(r.said, text); len(r.said) > 1 {
 					cancel()
 				}
 			})
@@ -331,7 +330,7 @@ func TestDeadLetterPutAuthority(t *testing.T) {
 	}
 	handle := func(rules string) {
 		t.Helper()
-		wantRC(t, runHandler(bg, r.Manager, "WAIT(NO)\n"+rules, func(string, ...any) {}), 0)
+		wantRC(t, runHandler(bg, r.Manager, "WAIT(NO)\n"+rules, func(string) {}), 0)
 	}
 	depth := func(q string) int { return r.Manager.Lookup(qmgr.ClassQueue, q).Queue.Use().Depth }
 	bury()

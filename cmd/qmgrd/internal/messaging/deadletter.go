@@ -111,10 +111,18 @@ func readRules(in io.Reader, password bool) (string, error) {
 	return rules, nil
 }
 
-// dlqhandler sends the rule table and prints what is done with each message.
+// dlqhandler sends the rule table and prints what is done with each message. A terminal also gets the totals.
 func dlqhandler(e *cli.Env, cl *api.Client, queue string) error {
-	return cl.HandleDeadLetters(e.Ctx, queue, e.Stdin, func(text string) error {
-		_, err := fmt.Fprintln(e.Stdout, text)
+	counts := map[dlq.Outcome]int{}
+	err := cl.HandleDeadLetters(e.Ctx, queue, e.Stdin, func(action api.DeadLetterAction) error {
+		counts[dlq.Outcome(action.Outcome)]++
+		_, err := fmt.Fprintln(e.Stdout, action.Text)
 		return err
 	})
+	decided := counts[dlq.Retried] + counts[dlq.Forwarded] + counts[dlq.Discarded] + counts[dlq.Left]
+	if decided > 0 || err == nil && len(counts) == 0 {
+		e.Hint("%s: %d retried, %d forwarded, %d discarded, %d left on the queue.", cli.Counted(decided, "message"),
+			counts[dlq.Retried], counts[dlq.Forwarded], counts[dlq.Discarded], counts[dlq.Left])
+	}
+	return err
 }

@@ -80,17 +80,23 @@ func (c *Client) DeadLetter(ctx context.Context, appl, queue string, m *Message,
 	return c.call(ctx, post(UndeliverablePath, query, bytes.NewReader(m.Data())))
 }
 
+// DeadLetterAction is a line of the dead-letter handler's report.
+type DeadLetterAction struct {
+	Text    string `json:"text"`
+	Outcome string `json:"outcome,omitempty"` // a dlq.Outcome. Release 0.8.0 sends none
+}
+
 // HandleDeadLetters runs the dead-letter handler, and reports what it does with each message.
-func (c *Client) HandleDeadLetters(ctx context.Context, queue string, rules io.Reader, report func(text string) error) error {
+func (c *Client) HandleDeadLetters(ctx context.Context, queue string, rules io.Reader, report func(DeadLetterAction) error) error {
 	lines, err := c.openLines(ctx, post(DeadLettersPath, url.Values{"queue": {queue}}, rules))
 	if err != nil {
 		return err
 	}
 	return lines.Each(func(line []byte) error {
-		var action struct{ Text string }
+		var action DeadLetterAction
 		if err := json.Unmarshal(line, &action); err != nil {
 			return err
 		}
-		return report(action.Text)
+		return report(action)
 	})
 }

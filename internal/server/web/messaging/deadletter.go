@@ -2,12 +2,12 @@ package messaging
 
 import (
 	"bytes"
-	"fmt"
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
@@ -34,9 +34,9 @@ func (s *Service) postDeadLetters(w http.ResponseWriter, r *http.Request) error 
 	}
 	n := 0
 	err = dlq.Run(r.Context(), s.opt.Manager, exchange.IdentityOf(r), r.URL.Query().Get("queue"), table,
-		func(format string, args ...any) {
+		func(outcome dlq.Outcome, text string) {
 			n++
-			if out.Encode(map[string]string{"text": fmt.Sprintf(format, args...)}) == nil {
+			if out.Encode(api.DeadLetterAction{Text: text, Outcome: string(outcome)}) == nil {
 				_ = out.Flush() // a reader that is gone ends the request's context
 			}
 		})
