@@ -48,6 +48,7 @@ type BranchRow struct {
 	Applications int     `json:"applications"`
 	MostlyIn     string  `json:"mostlyIn,omitempty"` // a topic further down that has two thirds of Size
 	Example      string  `json:"example,omitempty"`  // the topic of one of several branches that has Pattern
+	AnyBranch    string  `json:"-"`                  // the topic of one of several branches, of whatever form
 	Crowd        Crowd   `json:"-"`
 }
 
@@ -243,6 +244,8 @@ func (s *surveyor) row(t *tally) BranchRow {
 		AddedBy: append([]Share{}, t.shares[:min(len(t.shares), maxShares)]...)}
 	if t.branches == 1 {
 		r.Topic = s.from.Prefix() + string(t.names[0].name)
+	} else if t.branches > 1 {
+		r.AnyBranch = s.from.Prefix() + string(t.names[0].name)
 	}
 	if t.usual != nil && t.branches > 1 {
 		r.Pattern, r.Example = s.from.Prefix()+"+"+string(t.usual.shape), s.from.Prefix()+string(t.usual.example)

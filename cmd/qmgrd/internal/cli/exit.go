@@ -70,6 +70,9 @@ func (e *Env) Report(name string, err error) int {
 	columns, _ := screenSize(e.Stderr)
 	fmt.Fprint(e.Stderr, textwrap.Each(name+": "+textfile.EscapeLines(e.withOwnerHint(err)), columns))
 	e.hintRemedy(err)
+	if hinted, ok := errors.AsType[*hintedError](err); ok {
+		e.Hint("%s", hinted.hint)
+	}
 	return code
 }
 
@@ -80,6 +83,16 @@ func (e *Env) withOwnerHint(err error) string {
 	}
 	return err.Error()
 }
+
+// WithHint adds a sentence that follows the error at a terminal.
+func WithHint(err error, hint string) error { return &hintedError{err, hint} }
+
+type hintedError struct {
+	error
+	hint string
+}
+
+func (e *hintedError) Unwrap() error { return e.error }
 
 // Reword replaces the text of an error, and keeps its exit code.
 func Reword(text string, err error) error { return &rewordedError{text: text, err: err} }

@@ -34,7 +34,12 @@ func TopicsCommand(e *cli.Env) *cobra.Command {
 				return err
 			}
 			view, err := cl.Branches(e.Ctx, request)
+			firstLevel := func(err error, pattern string) error {
+				return cli.WithHint(err, "For the remedy of like branches on the first level, "+branches.MatchCommand(args[0], pattern)+".")
+			}
 			switch {
+			case err != nil && (request.Topic == "+" || strings.HasPrefix(request.Topic, "+/")):
+				return firstLevel(err, request.Topic)
 			case err != nil:
 				return err
 			case asJSON:
@@ -43,6 +48,8 @@ func TopicsCommand(e *cli.Env) *cobra.Command {
 				return printRemedy(e, *view.MatchRemedy)
 			case request.Commands && request.Match != "":
 				return errors.New("the queue manager runs an earlier release, with which --remedy cannot be combined with --match")
+			case request.Commands && len(view.Advice) > 0 && len(view.Remedies[0].Commands) == 0:
+				return firstLevel(printRemedy(e, view.Remedies[0]), "+")
 			case request.Commands:
 				return printRemedy(e, view.Remedies[0])
 			}

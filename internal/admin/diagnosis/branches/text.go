@@ -102,13 +102,33 @@ func cells(name string, r *pubsub.BranchRow) []string {
 		number(r.Subscriptions()), number(r.Unused), string(r.KeptBy), textfile.Escape(addedBy(r))}
 }
 
-func matchAdvice(r *pubsub.BranchRow) string {
-	text := "TEXT"
-	if shape := strings.TrimPrefix(r.Pattern, "+"); strings.Trim(shape, "/+#") != "" {
-		text = "'" + shorten(shape, 200) + "'"
+// anyText stands for a text that the user must choose.
+const anyText = "TEXT"
+
+// matchText returns the argument of --match for branches of the first level that share a pattern.
+func matchText(pattern string) string {
+	if shape := strings.TrimPrefix(pattern, "+"); strings.Trim(shape, "/+#") != "" {
+		return "'" + shorten(shape, 200) + "'"
 	}
+	return anyText
+}
+
+// MatchCommand says how to get the remedy for branches of the first level that share a pattern.
+func MatchCommand(qm, pattern string) string {
+	text := matchText(pattern)
+	if strings.Count(text, "'") > 2 { // a shell would end the quotation there
+		text = anyText
+	}
+	advice := fmt.Sprintf("run qmgrd topics %s --match %s --remedy", qm, text)
+	if text == anyText {
+		advice += ", where TEXT is a part of their names"
+	}
+	return advice
+}
+
+func matchAdvice(r *pubsub.BranchRow) string {
 	return fmt.Sprintf("'%s' stands for branches such as '%s'. For their remedy, run qmgrd topics with --match %s --remedy.",
-		shorten(r.Pattern, 200), shorten(r.Example, 200), text)
+		shorten(r.Pattern, 200), shorten(r.Example, 200), matchText(r.Pattern))
 }
 
 // commandLabel precedes a command, which is not wrapped so that it can be copied.

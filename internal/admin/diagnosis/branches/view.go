@@ -48,6 +48,7 @@ type View struct {
 	// Only the root has these.
 	Memory   *pubsub.Pressure `json:"memory,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
+	Advice   []string         `json:"advice,omitempty"` // for the rows that no branch holds
 }
 
 // Of counts a branch. The caller has checked the user's authority.
@@ -74,6 +75,12 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 		v.MatchRemedy.CommandCount = len(v.MatchRemedy.Commands)
 	}
 	if r.Root {
+		for i := range v.Rows {
+			if row := &v.Rows[i]; row.Example != "" {
+				v.Advice = append(v.Advice, fmt.Sprintf("For the %s branches such as '%s', %s.", number(int64(row.Branches)),
+					shorten(row.Example, 200), MatchCommand(m.Name(), row.Pattern)))
+			}
+		}
 		v.Memory = new(m.Topics().Pressure())
 		for _, warning := range []string{RemovedEarly(m, v.Memory), Refused(m, v.Memory)} {
 			if warning != "" {

@@ -314,6 +314,9 @@ func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 			r.publish("shop", fmt.Sprintf("cart.%d.total", i), 1)
 		}
 		r.want(r.view("").Text(0), "\n+ (301) 302", "'+' stands for branches such as 'cart.")
+		const command = "run qmgrd topics QM1 --match TEXT --remedy, where TEXT is"
+		r.want(r.findings(), "topics to the first level (such as cart.", command)
+		r.want(strings.Join(r.view("").Advice, " "), "For the 301 branches such as 'cart.", command)
 		r.subscribe("audit", "cart.audit", "audit")
 		r.disconnect("audit")
 		r.publish("shop", "cart.\x1b", 1)

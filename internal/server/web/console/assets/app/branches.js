@@ -11,7 +11,7 @@ import { bar, card, fields, link, table } from './widgets.js';
  *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
  * @typedef {{label?: string, effect: string, commands?: string[], discards?: number}} Remedy
  * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
- *   memory?: {estimatedBytes: number, boundBytes: number}}} Survey
+ *   advice?: string[], memory?: {estimatedBytes: number, boundBytes: number}}} Survey
  * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
  *   persistent: boolean}} Retained
  */
@@ -61,11 +61,12 @@ export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
 const stating = (label, discards) => (label.startsWith('Delete ') ? withMessages(label, discards) : label);
 
 /** @param {Survey} survey */
-export function branchCard({ summary, total, exact, remedies, warnings = [], memory }) {
+export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], memory }) {
   return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
     fields([['Added by', addedBy(total)],
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
     ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
+    ...advice.map(text => h('p', { class: 'wrap' }, visible(text))),
     ...remedies.map(({ label, effect, discards }, i) => !label ? h('p', { class: 'muted' }, effect)
       : bar(h('button', { type: 'button', 'data-remedy': i, 'data-stated': discards }, stating(label, discards)))),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));

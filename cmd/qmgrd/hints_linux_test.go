@@ -1,0 +1,25 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+// wantHint checks that the error of a command has a hint only at a terminal.
+func (r *remoteRig) wantHint(line, hint string) {
+	r.t.Helper()
+	r.onTerminal(line).expect("", hint)
+	if got := r.run(line, ""); got.code == 0 || strings.Contains(got.String(), hint) {
+		r.t.Errorf("%s in a pipe: %v", line, got)
+	}
+}
+
+func TestAWildcardForTheFirstLevelLeadsToMatch(t *testing.T) {
+	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir()}
+	t.Cleanup(func() { testnet.KillAll(r.data) })
+	r.must("qmgrd start QM1 --create --detach", "")
+	r.wantHint("qmgrd topics QM1 +", "--match")
+	r.wantHint("qmgrd topics QM1 +/state", "'/state'")
+}
