@@ -4,9 +4,11 @@ package top
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -17,8 +19,9 @@ import (
 // render.
 type View struct {
 	prev, cur *api.Top
-	base      *api.Top // the first picture since the manager started: growth is counted from it
-	failed    error    // why there is no newer picture
+	base      *api.Top      // the first picture since the manager started: growth is counted from it
+	failed    error         // why there is no newer picture
+	silence   time.Duration // since the last reply, if the next is overdue
 
 	sort   int // place in SortWords
 	filter string
@@ -57,7 +60,7 @@ func (v *View) SetSort(word string) error {
 
 // Feed takes a new picture. After a restart of the manager counting begins anew.
 func (v *View) Feed(t *api.Top) {
-	v.failed = nil
+	v.failed, v.silence = nil, 0
 	if v.paused {
 		return
 	}
@@ -69,6 +72,8 @@ func (v *View) Feed(t *api.Top) {
 	}
 	v.prev, v.cur = v.cur, t
 }
+
+func (v *View) isStale() bool { return v.failed != nil || v.silence > 0 }
 
 // Report is a picture with rates; --json prints it.
 type Report struct {
@@ -110,6 +115,8 @@ type topQueueReport struct {
 	Owner string  `json:"owner,omitempty"`
 }
 
+func (q *topQueueReport) isBusy() bool { return q.Puts+q.Gets > 0 }
+
 // full is the depth in percent of MAXDEPTH.
 func (q *topQueueReport) full() float64 {
 	if q.Max <= 0 {
@@ -146,6 +153,9 @@ func (v *View) Report() *Report {
 		p = t
 	} else {
 		dt = t.Time - p.Time
+	}
+	if v.isStale() {
+		dt = math.NaN() // and so is every rate
 	}
 	r.rated = dt > 0
 	if r.rated {

@@ -42,6 +42,12 @@ func (v *View) render(w, h int) []topLine {
 		return nil
 	}
 	var lines []topLine
+	bottom := []string{v.bottom()}
+	if v.failed != nil && !v.typing {
+		bottom = textwrap.Lines("", "  ", bottom[0], w)
+		bottom = bottom[:min(len(bottom), max(h/4, 1))]
+	}
+	h -= len(bottom) - 1
 	r := v.Report()
 	switch {
 	case r == nil:
@@ -63,7 +69,9 @@ func (v *View) render(w, h int) []topLine {
 	for len(lines) < h-1 {
 		lines = append(lines, topLine{})
 	}
-	lines = append(lines, topLine{v.bottom(), styleNote})
+	for _, text := range bottom {
+		lines = append(lines, topLine{text, styleNote})
+	}
 	for i := range lines {
 		lines[i].text = clipWidth(lines[i].text, w)
 	}
@@ -110,8 +118,10 @@ func (v *View) Text(w int) []string {
 
 // summary are the lines about the queue manager.
 func (v *View) summary(r *Report) []topLine {
-	title := fmt.Sprintf("qmgrd top  %s  %s  up %s", r.Name, r.Status, span(r.Uptime))
-	if r.Version != "" {
+	title, style := fmt.Sprintf("qmgrd top  %s  %s  up %s", r.Name, r.Status, span(r.Uptime)), styleTitle
+	if v.isStale() {
+		title, style = fmt.Sprintf("qmgrd top  %s  NO REPLY for %s; the values are old", r.Name, span(v.silence.Seconds())), styleHot
+	} else if r.Version != "" {
 		title += "  release " + r.Version
 	}
 	if v.paused {
@@ -135,7 +145,7 @@ func (v *View) summary(r *Report) []topLine {
 	if r.Arrived != nil {
 		published += "  arrived/s " + per(*r.Arrived)
 	}
-	return []topLine{{title, styleTitle},
+	return []topLine{{title, style},
 		{fmt.Sprintf("connections %d  commits/s %s  syncs/s %s  written/s %s  log %s", r.Connections, per(r.Commits), per(r.Syncs),
 			written, size(float64(r.LogBytes))), stylePlain},
 		{fmt.Sprintf("topics %d%s  subscriptions %d  published/s %s", r.Topics, grown, r.Subscriptions, published), stylePlain}}
@@ -182,7 +192,7 @@ const (
 // listed leaves out the idle SYSTEM queues, unless a filter asks for them.
 func (v *View) listed(queues []topQueueReport) []topQueueReport {
 	return slices.DeleteFunc(slices.Clone(queues), func(q topQueueReport) bool {
-		return v.filter == "" && strings.HasPrefix(q.Name, "SYSTEM.") && q.Depth == 0 && q.Puts+q.Gets == 0
+		return v.filter == "" && strings.HasPrefix(q.Name, "SYSTEM.") && q.Depth == 0 && !q.isBusy()
 	})
 }
 
@@ -196,7 +206,7 @@ func (v *View) ranked(queues []topQueueReport) []topQueueReport {
 		switch hot := q.full() >= hotPercent; {
 		case !hot && diagnosis.IsInternalQueue(q.Name):
 			internal = append(internal, q)
-		case hot, q.Puts+q.Gets > 0:
+		case hot, q.isBusy():
 			first = append(first, q)
 		default:
 			idle = append(idle, q)
@@ -269,6 +279,8 @@ func (v *View) bottom() string {
 // short writes a rate in at most seven characters.
 func short(f float64) string {
 	switch {
+	case math.IsNaN(f):
+		return "-"
 	case f == 0:
 		return "0"
 	case f < 10:

@@ -30,6 +30,9 @@ var styleCodes = map[topStyle]string{styleTitle: "\x1b[1m", styleHead: "\x1b[7m"
 // plainCodes are for NO_COLOR: a nearly full queue is bold.
 var plainCodes = map[topStyle]string{styleTitle: "\x1b[1m", styleHead: "\x1b[7m", styleHot: "\x1b[1m"}
 
+// overdueAfter is how long a reply may take before the screen is marked as old.
+const overdueAfter = 2 * time.Second
+
 // topScreen joins view, terminal and manager. Its fields stand for the outside.
 type topScreen struct {
 	view    *View
@@ -105,12 +108,14 @@ func (s *topScreen) run(ctx context.Context) (err error) {
 		err error
 	}
 	answers := make(chan answer, 1)
-	asking := false
+	asking, asked, replied := false, time.Now(), time.Now()
+	seconds := time.NewTicker(time.Second)
+	defer seconds.Stop()
 	ask := func() {
 		if asking {
 			return // one question at a time, however slow the manager is
 		}
-		asking = true
+		asking, asked = true, time.Now()
 		go func() {
 			t, err := s.fetch(ctx)
 			answers <- answer{t, err}
@@ -118,10 +123,18 @@ func (s *topScreen) run(ctx context.Context) (err error) {
 	}
 	ask()
 	for {
+		if s.view.failed != nil || asking && time.Since(asked) >= overdueAfter {
+			s.view.silence = time.Since(replied)
+		}
 		if err := s.draw(); err != nil {
 			return err
 		}
+		var waiting <-chan time.Time
+		if asking || s.view.failed != nil {
+			waiting = seconds.C
+		}
 		select {
+		case <-waiting:
 		case <-ctx.Done():
 			return nil
 		case <-s.ticks:
@@ -132,6 +145,7 @@ func (s *topScreen) run(ctx context.Context) (err error) {
 			if a.err != nil {
 				s.view.failed = a.err
 			} else {
+				replied = time.Now()
 				s.view.Feed(a.top)
 			}
 		case b, ok := <-s.keys:
