@@ -90,16 +90,20 @@ func (h *handle) noteGet(md *mqi.MD, gmo *mqi.GMO, err error) {
 	}
 }
 
-// Sample calls fn for those of the first n messages that are committed and fit into a total of maxBytes.
+// sampleSpan bounds the messages that Sample passes under the lock.
+const sampleSpan = 5000
+
+// Sample calls fn for up to n committed messages that fit into a total of maxBytes. They are spread evenly over the first sampleSpan.
 func (q *Queue) Sample(n, maxBytes int, fn func(md *mqi.MD, body []byte)) {
 	chosen := map[uint32]store.Seq{}
 	q.under(func() {
+		span, passed := min(q.msgs.Len(), sampleSpan), 0
 		q.msgs.Each(func(slot uint32, e index.Entry) bool {
-			if !e.Uncommitted() && int(e.Size) <= maxBytes {
+			if passed*n%span < n && !e.Uncommitted() && int(e.Size) <= maxBytes {
 				chosen[slot], maxBytes = e.Seq, maxBytes-int(e.Size)
 			}
-			n--
-			return n > 0
+			passed++
+			return passed < span
 		})
 	})
 	for slot, seq := range chosen {

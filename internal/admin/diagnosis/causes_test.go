@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -178,6 +179,17 @@ func TestWhyMessagesStay(t *testing.T) {
 		time.Sleep(time.Second)
 		x.names(discard.ConsumerSelects, "billing waits until a group")
 	}, "DEFINE QLOCAL(Q)")
+
+	stage(t, "dead letters with several reasons", func(x *incident) {
+		for _, rc := range slices.Concat(slices.Repeat([]mqi.RC{2085}, 80), slices.Repeat([]mqi.RC{2053}, 30)) {
+			md := mqi.DefaultMD()
+			md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
+			x.check(x.c.Undeliverable(x.Context(), &md, nil, "Q", "B", rc, false))
+		}
+		if got := x.findings(true); !strings.Contains(got, "include 2085 MQRC_UNKNOWN_OBJECT_NAME for Q at B, 2053 MQRC_Q_FULL for Q") {
+			x.Error(got)
+		}
+	}, "ALTER QMGR DEADQ(SYSTEM.DEAD.LETTER.QUEUE)")
 
 	stage(t, "dead letters", func(x *incident) {
 		md := mqi.DefaultMD()

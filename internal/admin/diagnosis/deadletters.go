@@ -1,7 +1,11 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -15,21 +19,23 @@ const (
 	sampledBytes    = 1 << 20
 )
 
-// whyDead names the reasons and destinations of a queue's first dead letters. Only an administrator sees them.
+// whyDead names the reasons and destinations that are most common in a sample of a queue's dead letters.
+// Only an administrator sees them.
 func whyDead(q *qmgr.Queue, d *qmgr.Def, admin bool) string {
-	var reasons []string
+	counts := map[string]int{}
 	if admin && !qmgr.IsShared(d) { // a read of a shared queue can wait for the group
 		q.Sample(sampledMessages, sampledBytes, func(md *mqi.MD, body []byte) {
 			h, _, err := mqi.ParseDLH(body, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID})
 			if md.Format == mqi.MQFMT_DEAD_LETTER_HEADER && err == nil {
-				reasons = append(reasons, fmt.Sprintf("%s for %s at %s", trace.ReasonText(mqi.RC(h.Reason)), h.DestQName, h.DestQMgrName))
+				counts[fmt.Sprintf("%s for %s at %s", trace.ReasonText(mqi.RC(h.Reason)), h.DestQName, h.DestQMgrName)]++
 			}
 		})
 	}
-	if reasons == nil {
+	if len(counts) == 0 {
 		return "each message names its reason"
 	}
-	return "the reasons include " + Some(reasons)
+	reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
+	return "the reasons include " + strings.Join(reasons[:min(len(reasons), maxNamed)], ", ")
 }
 
 // DeadLetterObstacle says why the definitions allow no dead letter, with the remedy, or returns "". It does not follow an alias
