@@ -63,3 +63,15 @@ func TestShortenedNamesStayDistinct(t *testing.T) {
 		}
 	}
 }
+
+func TestFindingsTakeTheRowsOfInternalQueues(t *testing.T) {
+	top := crowded(10)
+	top.Findings, top.Channels, top.Members = top.Findings[:6], nil, nil
+	top.Queues = slices.Delete(top.Queues, 2, 5)
+	screen := screenText(fedView(top), 80, 24)
+	for _, want := range []string{"ATTENTION (6 of 6)", "\nORDERS ", "\nHUB "} {
+		if !strings.Contains(screen, want) {
+			t.Errorf("no %q in\n%s", want, screen)
+		}
+	}
+}

@@ -59,7 +59,8 @@ func (v *View) render(w, h int) []topLine {
 		lines = append(v.summary(r), topLine{})
 		queues := v.ranked(v.listed(r.Queues))
 		if v.part == topBoth {
-			lines = append(lines, v.aboveQueues(r, w, h, h-len(lines)-2-min(len(queues), minQueueRows, h/4))...)
+			free, wanted := h-len(lines)-2, v.wantedRows(queues)
+			lines = append(lines, v.aboveQueues(r, w, h, free-min(wanted, minQueueRows, h/4), free-wanted)...)
 		}
 		lines = append(lines, v.tables(r, queues, w, max(h-len(lines)-1, 0))...)
 	}
@@ -78,14 +79,25 @@ func (v *View) render(w, h int) []topLine {
 	return lines
 }
 
-// aboveQueues draws the findings, channels and members in at most room lines of a screen of h.
-func (v *View) aboveQueues(r *Report, w, h, room int) []topLine {
+// wantedRows counts the queues that findings should not displace. The queue manager's own count only if they are asked for.
+func (v *View) wantedRows(queues []topQueueReport) (n int) {
+	for i := range queues {
+		if q := &queues[i]; v.filter != "" || q.full() >= hotPercent || !diagnosis.IsInternalQueue(q.Name) {
+			n++
+		}
+	}
+	return n
+}
+
+// aboveQueues draws the findings, channels and members in at most room lines of a screen of h. No wanted queue needs the spare lines.
+func (v *View) aboveQueues(r *Report, w, h, room, spare int) []topLine {
 	const frame = 2 // a heading and a blank line
 	forFindings := room - frame
 	if len(r.Channels) > 0 && forFindings > 2*frame {
 		forFindings -= frame + 1
 	}
-	lines := findingLines(r.Findings, w, min(h/4, forFindings), min(h/2, forFindings))
+	spare -= frame + len(channelTable(r.Channels, w, h/5, v.filter == "")) + len(memberTable(r.Members, w, h/8))
+	lines := findingLines(r.Findings, w, min(max(h/4, spare), forFindings), min(max(h/2, spare), forFindings))
 	lines = append(lines, channelTable(r.Channels, w, min(h/5, room-len(lines)-frame), v.filter == "")...)
 	return append(lines, memberTable(r.Members, w, min(h/8, room-len(lines)-frame))...)
 }
