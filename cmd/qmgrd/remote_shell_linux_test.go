@@ -91,7 +91,7 @@ func TestRemoteShellHasTheLocalFeatures(t *testing.T) {
 		{`\dc`, "APP", "APP"},
 		{`\ds`, "WATCH", "WATCH"},
 		{`\df`, "STOPPED", "STOPPED"},
-		{`\tree prices`, "retained", "retained"},
+		{`\tree prices`, "kept by retained publication", "kept by retained publication"},
 		{`\network`, "QM1", "QM1"},
 		{`\explain ALIAS`, "the put would succeed", "not an administrator"},
 		{`\i same.mqsc`, "AMQ8008I", "AMQ8135E"},
