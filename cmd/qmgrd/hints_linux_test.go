@@ -23,3 +23,11 @@ func TestAWildcardForTheFirstLevelLeadsToMatch(t *testing.T) {
 	r.wantHint("qmgrd topics QM1 +", "--match")
 	r.wantHint("qmgrd topics QM1 +/state", "'/state'")
 }
+
+func TestAForgottenAtSignGetsAHint(t *testing.T) {
+	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir()}
+	r.must("qmgrd context add prod --url https://127.0.0.1:1 --user ops --qmgr QM1", "")
+	for _, line := range []string{"qmgrd status prod", "qmgrd top prod --once", "qmgrd get prod Q", "runmqsc prod"} {
+		r.wantHint(line, "@prod")
+	}
+}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chzyer/readline"
+
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/ctxio"
@@ -216,6 +218,7 @@ func (s *session) unavailable(err error) int {
 	switch {
 	case errors.Is(err, os.ErrNotExist) && !s.f.client && !s.exists():
 		m.ID = "AMQ8118E"
+		defer s.hintContext()
 	case errors.Is(err, os.ErrPermission):
 		m.ID = "AMQ8135E"
 	case errors.As(err, &no) && no.id != "":
@@ -239,6 +242,14 @@ func (s *session) unavailable(err error) int {
 		fmt.Fprintf(s.err, "runmqsc: %s\n", no.text)
 	}
 	return exitNothing
+}
+
+// hintContext tells a terminal if the name of a missing queue manager is that of a context.
+func (s *session) hintContext() {
+	f, isFile := s.err.(*os.File)
+	if hint := contexts.ForgottenAt(s.qmgr); hint != "" && isFile && readline.IsTerminal(int(f.Fd())) {
+		fmt.Fprintln(s.err, hint)
+	}
 }
 
 // withoutAdvice removes AMQ8146E's advice to start the queue manager if a refusal gives the cause. A replica, for example, is running.

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/paths"
@@ -80,6 +81,14 @@ func Names() (names []string, err error) {
 		}
 	}
 	return names, err
+}
+
+// ForgottenAt returns a hint if a context has the name of a queue manager that does not exist. Otherwise it returns "".
+func ForgottenAt(name string) string {
+	if names, _ := Names(); !slices.Contains(names, name) { // they are only a hint
+		return ""
+	}
+	return fmt.Sprintf("There is a context %s. To use it with qmgrd or runmqsc, write @%[1]s.", name)
 }
 
 func unknown(name string) error {

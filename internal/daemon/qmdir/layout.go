@@ -36,6 +36,12 @@ var (
 	ErrStore = errors.New("the store failed")
 )
 
+// NoSuchError is ErrNoSuch for a name and a data directory.
+type NoSuchError struct{ Name, Dir string }
+
+func (e *NoSuchError) Error() string { return fmt.Sprintf("%v: %s in %s", ErrNoSuch, e.Name, e.Dir) }
+func (e *NoSuchError) Unwrap() error { return ErrNoSuch }
+
 // AdvisedError is an error with advice to create or start the queue manager, which not every command wants to give.
 type AdvisedError struct {
 	Err    error
@@ -108,7 +114,7 @@ func Find(dataDir, qm string) (string, error) {
 	case err == nil:
 		return dir, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return "", &AdvisedError{Err: fmt.Errorf("%w: %s in %s", ErrNoSuch, qm, dataDir), Advice: "create it with qmgrd create " + qm}
+		return "", &AdvisedError{Err: &NoSuchError{qm, dataDir}, Advice: "create it with qmgrd create " + qm}
 	case errors.Is(err, fs.ErrPermission):
 		return "", fmt.Errorf("%w: run the command as root, as the user of queue manager %s, or as a member of its administrators' "+
 			"group (qm.ini)", err, qm)

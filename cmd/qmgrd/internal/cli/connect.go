@@ -27,7 +27,7 @@ func Connect(data, qm string) (*api.Client, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(paths.Dir(data, qm), "qm.ini")); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s in %s", qmdir.ErrNoSuch, qm, data)
+		return nil, &qmdir.NoSuchError{Name: qm, Dir: data}
 	} else if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
@@ -70,6 +71,11 @@ func (e *Env) Report(name string, err error) int {
 	columns, _ := screenSize(e.Stderr)
 	fmt.Fprint(e.Stderr, textwrap.Each(name+": "+textfile.EscapeLines(e.withOwnerHint(err)), columns))
 	e.hintRemedy(err)
+	if missing, ok := errors.AsType[*qmdir.NoSuchError](err); ok {
+		if hint := contexts.ForgottenAt(missing.Name); hint != "" {
+			e.Hint("%s", hint)
+		}
+	}
 	if hinted, ok := errors.AsType[*hintedError](err); ok {
 		e.Hint("%s", hinted.hint)
 	}

@@ -260,7 +260,7 @@ func dspmqList(e *cli.Env, dir, name string) ([]api.Status, error) {
 		}
 	}
 	if len(out) == 0 && name != "" {
-		return nil, fmt.Errorf("%w: %s in %s", qmdir.ErrNoSuch, name, dir)
+		return nil, &qmdir.NoSuchError{Name: name, Dir: dir}
 	}
 	return out, nil
 }
