@@ -88,3 +88,12 @@ test('on a phone, a finding has its cause below its name, and Help has its remed
   await see(page, 'article h3:focus', 'A queue is full');
   await see(page, 'article h3:focus ~ p', 'raise MAXDEPTH');
 });
+
+test('on a phone, a leak on the first level has its share and leads to its remedy', async () => {
+  for (let i = 0; i < 25; i++) qm.qmgrd('publish', [`cart.${i}.total`, '--retain'], '1');
+  await page.setViewportSize({ width: 390, height: 844 });
+  await open(page, 'topics');
+  await see(page, 'main', 'run qmgrd topics SHOP --match TEXT --remedy');
+  assert.ok(await page.locator('meter.share').first().isVisible());
+  await picture('topics');
+});
