@@ -96,6 +96,8 @@ provide_amqp() {
 }
 provide_mqtt() {
   need mosquitto_sub mosquitto-clients
+  command -v mosquitto >/dev/null || [ ! -d /run/systemd/system ] || $sudo systemctl mask mosquitto.service # no service
+  need mosquitto mosquitto
   /usr/bin/python3 -c 'import paho.mqtt' 2>/dev/null || packages python3-paho-mqtt
 }
 provide_ldap() {

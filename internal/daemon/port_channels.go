@@ -21,7 +21,7 @@ func (d *daemon) addAMQP(f *features) error {
 
 // addMQTT adds MQTT channels, and the services of both protocols.
 func (d *daemon) addMQTT(f *features) error {
-	d.mqtt = mqtt.New(d.portOptions(f))
+	d.mqtt = mqtt.New(d.portOptions(f), d.cfg.WebSocketOrigins)
 	d.addPortChannels(f, d.mqtt, d.mqtt.Channels)
 	d.metrics = append(d.metrics, d.mqtt.Samples)
 	f.options.Hooks = append(f.options.Hooks, d.mqtt.Hook())

@@ -19,6 +19,9 @@ type Policy struct {
 	CertLabel  string // CERTLABL
 	PeerName   string // SSLPEER
 	NeedCert   bool   // SSLCAUTH(REQUIRED)
+	// NeverAskBrowsers is SSLCAUTH(NEVER). A browser abandons a WebSocket if the server asks for a certificate that it has yet to choose.
+	// Other clients are still asked, because CHLAUTH can map their certificates.
+	NeverAskBrowsers bool
 }
 
 var errNoKeys = errors.New("the queue manager has no certificate: see docs/security.md for where SSLKEYR looks for one")
@@ -69,6 +72,9 @@ func (k *Keys) server(channelOf func(serverName string) (string, bool), policyOf
 		}
 		rules := k.channelRules()
 		clientAuth, verify := rules.clientVerification(ring)
+		if p.NeverAskBrowsers && slices.Contains(hi.SupportedProtos, "http/1.1") {
+			clientAuth = tls.NoClientCert
+		}
 		return rules.restrict(&tls.Config{MinVersion: spec.Min, MaxVersion: spec.Max, CipherSuites: spec.Suites, Certificates: []tls.Certificate{*cert},
 			DynamicRecordSizingDisabled: true, // IBM's .NET client 9.2 hangs on a segment that arrives in many short records
 			ClientAuth:                  clientAuth, ClientCAs: ring.trust, VerifyConnection: verify}, cert, hi)

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/server/fap"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 )
@@ -31,7 +32,12 @@ func (d *doorway) tlsConfig(peer *begun) *tls.Config {
 		return d.c.tlsConfig(peer)
 	}
 	sc, _ := d.c.qm.ServerConn(port.channel)
-	return d.c.keys.ChannelServer(port.channel, tlsPolicy(&sc))
+	policy := tlsPolicy(&sc)
+	if o := d.c.qm.Lookup(objdef.ClassChannel, port.channel); o != nil {
+		def := o.Def()
+		policy.NeverAskBrowsers = def != nil && def.Get("SSLCAUTH") == "NEVER"
+	}
+	return d.c.keys.ChannelServer(port.channel, policy)
 }
 
 func (g portGate) Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn)) {

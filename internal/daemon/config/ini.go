@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/network/cluster"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/websocket"
 )
 
 // Config is qm.ini. Flags of qmgrd start win over it.
@@ -30,6 +31,8 @@ type Config struct {
 	NativeHA    nativeha.Config
 
 	Collector string // OpenTelemetry: Endpoint
+
+	WebSocketOrigins websocket.Origins // MQTT: WebSocketOrigins
 
 	GracePeriod time.Duration // MQ_GRACE_PERIOD
 
@@ -97,6 +100,8 @@ var iniKeys = map[string]func(c *Config, v string) error{
 
 	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = hostport.Normalize(v); return nil },
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
+
+	"mqtt.websocketorigins": func(c *Config, v string) (err error) { c.WebSocketOrigins, err = websocket.ParseOrigins(v); return err },
 
 	"opentelemetry.endpoint": func(c *Config, v string) error { c.Collector = v; return nil },
 
@@ -204,6 +209,10 @@ Channels:
 #HTTPS:
 #   ; host:port of the REST API, metrics and web console (start --http)
 #   Address=
+
+#MQTT:
+#   ; origins of the web pages that may use MQTT over WebSockets, such as https://app.example.com
+#   WebSocketOrigins=
 
 #SSL:
 #   ; file that holds the password of the PKCS#12 key repository

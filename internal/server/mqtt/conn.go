@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/websocket"
 )
 
 // conn is the portchannel.Client of one connection. Fields without a remark belong to the goroutine that reads.
@@ -23,7 +24,9 @@ type conn struct {
 	window        int // of messages in flight to the client
 	maxSize       int // of packets to the client
 	noProblemInfo bool
-	sentUser      string // for CLNTUSER
+	bridge        bool
+	sentUser      string            // for CLNTUSER
+	ws            *websocket.Stream // nil for plain MQTT
 	session       *session
 
 	in        packet.Reader
@@ -135,6 +138,18 @@ func (c *conn) Leave() {
 
 // Farewell implements portchannel.Client.
 func (c *conn) Farewell(cause error, wasLoggedIn bool) (written <-chan struct{}, drain func(io.Reader)) {
+	written, drain = c.lastPacket(cause, wasLoggedIn)
+	if c.ws == nil {
+		return written, drain
+	}
+	if cause == errDisconnected { // its close frame follows, and a browser reports a reset as an error
+		drain = portchannel.Drain
+	}
+	return c.endWebSocket(written), drain
+}
+
+// lastPacket is the part of Farewell that concerns MQTT.
+func (c *conn) lastPacket(cause error, wasLoggedIn bool) (written <-chan struct{}, drain func(io.Reader)) {
 	report, isReport := errors.AsType[*packet.Error](cause)
 	switch {
 	case isReport:

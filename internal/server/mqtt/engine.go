@@ -28,18 +28,20 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
+	"github.com/qmgrd/qmgrd/internal/wire/mqtt/websocket"
 )
 
 // Engine is the qmgr.Component that runs all MQTT channels.
 type Engine struct {
 	Channels *portchannel.Set
 
-	opt    portchannel.Options
-	qm     *qmgr.Manager
-	clock  clock.Clock
-	memory memory
-	ending atomic.Bool    // changes under mu
-	tasks  sync.WaitGroup // see background
+	opt     portchannel.Options
+	origins websocket.Origins
+	qm      *qmgr.Manager
+	clock   clock.Clock
+	memory  memory
+	ending  atomic.Bool    // changes under mu
+	tasks   sync.WaitGroup // see background
 
 	subscribing atomic.Pointer[pendingSubscribe]
 
@@ -52,13 +54,13 @@ type Engine struct {
 	groups    map[string]*group // by $share/NAME/FILTER; under groupTurn
 }
 
-// New returns an engine without running channels.
-func New(o portchannel.Options) *Engine {
-	e := &Engine{opt: o, sessions: map[string]*session{}, inboxes: map[string]*session{}, groups: map[string]*group{},
-		conns: map[*conn]bool{}}
+// New returns an engine without running channels. Without origins, it accepts no WebSockets.
+func New(o portchannel.Options, origins websocket.Origins) *Engine {
+	e := &Engine{opt: o, origins: origins, sessions: map[string]*session{}, inboxes: map[string]*session{},
+		groups: map[string]*group{}, conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
-		Unusable: unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", Describe: describe, Absent: e.absentRows}, o)
+		Unusable: e.unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", Describe: describe, Absent: e.absentRows}, o)
 	return e
 }
 
@@ -114,21 +116,28 @@ func (e *Engine) allSessions() []*session {
 	return slices.Collect(maps.Values(e.sessions))
 }
 
-// admits applies PROTOCOL. IBM MQ has no word for MQTT 5, so that goes with 3.1.1.
-func admits(d *objdef.Def, v packet.Version) bool {
-	word := "MQTTV311"
+// webSockets is the word of PROTOCOL that admits WebSockets, with every version of MQTT. The other words concern plain connections.
+const webSockets = "HTTP"
+
+// protocolOf returns the word of PROTOCOL for a version. IBM MQ has none for MQTT 5, so that goes with 3.1.1.
+func protocolOf(v packet.Version) string {
 	if v == packet.V31 {
-		word = "MQTTV3"
+		return "MQTTV3"
 	}
+	return "MQTTV311"
+}
+
+func hasProtocol(d *objdef.Def, word string) bool {
 	return slices.Contains(strings.Split(d.Get("PROTOCOL"), attr.ListSep), word)
 }
 
-func unusable(d *objdef.Def) error {
+func (e *Engine) unusable(d *objdef.Def) error {
+	plain := hasProtocol(d, protocolOf(packet.V31)) || hasProtocol(d, protocolOf(packet.V311))
 	switch {
 	case !objdef.Blank(d.Get("SSLKEYR")):
 		return errors.New("it has its own SSLKEYR; clear that, and set SSLCIPH to use the keys of the queue manager")
-	case !admits(d, packet.V31) && !admits(d, packet.V311):
-		return errors.New("its PROTOCOL has neither MQTTV3 nor MQTTV311, and WebSockets are not supported")
+	case !plain && (!hasProtocol(d, webSockets) || len(e.origins) == 0):
+		return errors.New("its PROTOCOL has neither MQTTV3 nor MQTTV311, and WebSockets need both HTTP there and WebSocketOrigins in qm.ini")
 	}
 	return nil
 }

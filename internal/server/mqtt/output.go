@@ -143,7 +143,11 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	defer c.out.writeBegan.Store(0)
 	for written := 0; n < len(p) && err == nil; n += written {
 		c.out.writeBegan.Store(max(1, int64(c.e.clock.Now().Sub(c.Started))))
-		written, err = c.WriteWithin(minWriteTimeout, p[n:min(n+maxWrite, len(p))])
+		if part := p[n:min(n+maxWrite, len(p))]; c.ws != nil {
+			written, err = c.ws.Write(part)
+		} else {
+			written, err = c.WriteWithin(minWriteTimeout, part)
+		}
 	}
 	c.out.socketFailed = err != nil
 	return n, err

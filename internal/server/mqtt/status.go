@@ -13,7 +13,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
-	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 )
 
 // maxShownUser limits CLNTUSER, in bytes, because each connection keeps it.
@@ -41,16 +40,9 @@ func describe(row map[string]string, _ *objdef.Def, socket *portchannel.Socket) 
 		return
 	}
 	c := socket.Client().(*conn)
-	row["CLNTUSER"], row["KAINT"], row["PROTOCOL"] = c.sentUser, strconv.FormatInt(c.Idle.Milliseconds(), 10), c.protocol()
+	row["CLNTUSER"], row["KAINT"], row["PROTOCOL"] = c.sentUser, strconv.FormatInt(c.Idle.Milliseconds(), 10), protocolOf(c.version)
 	row["CHLSDATE"], row["CHLSTIME"], row["LMSGDATE"], row["LMSGTIME"] = row["CHSTADA"], row["CHSTATI"], row["LSTMSGDA"], row["LSTMSGTI"]
 	c.session.describe(row)
-}
-
-func (c *conn) protocol() string {
-	if c.version == packet.V31 {
-		return "MQTTV3"
-	}
-	return "MQTTV311"
 }
 
 func (s *session) describe(row map[string]string) {

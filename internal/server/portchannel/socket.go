@@ -89,7 +89,7 @@ type Socket struct {
 
 	// These belong to the goroutine that reads.
 	ReadBy   time.Time // unless it is zero, a further deadline for Read
-	ahead    []byte    // what watch has read
+	ahead    []byte    // the byte that watch or Peek has read
 	releases []func()
 }
 
@@ -125,6 +125,14 @@ func (s *Socket) RecoverPanic() {
 
 // Read reads until the login time, the idle timeout or ReadBy has passed, or the connection is aborted.
 func (s *Socket) Read(p []byte) (int, error) {
+	if err := s.RenewReadDeadline(); err != nil {
+		return 0, err
+	}
+	return s.ReadByDeadline(p)
+}
+
+// RenewReadDeadline is the first half of Read.
+func (s *Socket) RenewReadDeadline() error {
 	deadline := s.Started.Add(loginTimeout)
 	if s.LoggedIn() {
 		deadline = s.deadline(s.Idle)
@@ -133,20 +141,40 @@ func (s *Socket) Read(p []byte) (int, error) {
 		deadline = s.ReadBy
 	}
 	if err := s.nc.SetReadDeadline(deadline); err != nil {
-		return 0, err
+		return err
 	}
 	if s.Ctx.Err() != nil { // checked after the deadline is set, which may have replaced that of Abort
-		return 0, context.Cause(s.Ctx)
+		return context.Cause(s.Ctx)
 	}
+	return nil
+}
+
+// ReadByDeadline is the second half of Read. It serves a layer below the protocol, whose own traffic must not extend the idle timeout.
+func (s *Socket) ReadByDeadline(p []byte) (int, error) {
 	if len(s.ahead) == 0 {
 		return s.nc.Read(p)
 	}
 	n := copy(p, s.ahead)
-	s.ahead = s.ahead[n:]
+	if s.ahead = s.ahead[n:]; len(s.ahead) == 0 {
+		s.ahead = nil
+	}
 	return n, nil
 }
 
-// WriteWithin writes within the idle timeout, or within atLeast if that is longer. Only the protocol's writer calls it.
+// Peek returns the next byte, and leaves it for Read.
+func (s *Socket) Peek() (byte, error) {
+	next := make([]byte, 1)
+	if _, err := io.ReadFull(s, next); err != nil {
+		return 0, err
+	}
+	s.ahead = next
+	return next[0], nil
+}
+
+// Close makes all reads and writes fail at once. Unlike Abort, it leaves no way to say farewell.
+func (s *Socket) Close() error { return s.nc.Close() }
+
+// WriteWithin writes within the idle timeout, or within atLeast if that is longer. Calls must not overlap.
 func (s *Socket) WriteWithin(atLeast time.Duration, p []byte) (int, error) {
 	_ = s.nc.SetWriteDeadline(s.deadline(max(s.Idle, atLeast)))
 	return s.nc.Write(p)

@@ -54,6 +54,7 @@ var only = map[string]string{
 	"github.com/go-jose/go-jose":          "internal/auth/token internal/tests/authtest",
 	"go.etcd.io/bbolt":                    "internal/store internal/network/group/sharing/node",
 	"github.com/eclipse":                  "internal/wire/mqtt",
+	"github.com/coder/websocket":          "internal/wire/mqtt/websocket",
 	"github.com/spf13/cobra":              "cmd/",
 	"github.com/gomarkdown/markdown":      "internal/admin/manual",
 	"github.com/chzyer/readline":          "cmd/",

@@ -24,8 +24,8 @@ var (
 	QMgrUnavailable = refusal("qmgr_unavailable", "the queue manager, or something that the login needs, is not available",
 		"if qmgrd status shows it running, check the directory, token issuer, password service or MQTT session that the log names", 2059)
 	ClientIDInUse  = refusal("client_id_in_use", "the client's id is in use", "give each AMQP client its own container id", 2160)
-	InvalidConnect = refusal("invalid_connect", "the MQTT CONNECT packet or AMQP open frame is not acceptable",
-		"correct the client's id or settings, or allow its MQTT version in PROTOCOL of the channel", 2278)
+	InvalidConnect = refusal("invalid_connect", "the MQTT CONNECT packet, WebSocket handshake or AMQP open frame is not acceptable",
+		"correct the client's id or settings, or allow it in the channel's PROTOCOL and in WebSocketOrigins", 2278)
 	PartnerRefused    = refusal("partner_refused", "the caller of a message channel was refused", "the error log has the details")
 	NotAuthorized     = refusal("not_authorized", "the user is not authorized", "grant the missing authority, or correct the CHLAUTH rule or the credentials", 2035)
 	HandleLimit       = refusal("handle_limit", "the connection has MAXHANDS handles open", "close handles in the application, or raise MAXHANDS", 2017)

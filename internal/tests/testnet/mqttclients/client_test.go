@@ -55,15 +55,23 @@ type hello struct {
 	will               *message
 	props              *v5.Properties
 	tls                *tls.Config
+	origin             string // of a WebSocket
+	bridge             bool   // it has the protocol level of Mosquitto's bridge
+	emptyFields        bool   // it sends the user and the password even if they are blank
 }
 
-func (s *server) open(config *tls.Config) (*client, error) {
+func (s *server) open(h hello) (*client, error) {
 	nc, err := net.Dial("tcp", s.addr)
 	if err != nil {
 		return nil, err
 	}
-	if s.t.Cleanup(func() { nc.Close() }); config != nil {
-		nc = tls.Client(nc, config)
+	if s.t.Cleanup(func() { nc.Close() }); h.tls != nil {
+		nc = tls.Client(nc, h.tls)
+	}
+	if s.webSockets {
+		if nc, err = upgrade(nc, handshake(h.origin)); err != nil {
+			return nil, err
+		}
 	}
 	return &client{server: s, nc: nc, in: bufio.NewReader(nc)}, nil
 }
@@ -81,7 +89,7 @@ func (s *server) encode(p3 v3.ControlPacket, p5 io.WriterTo) []byte {
 
 func (s *server) connectPacket(h hello) []byte {
 	p5 := &v5.Connect{ProtocolName: "MQTT", ProtocolVersion: s.version, ClientID: h.id, CleanStart: !h.durable, KeepAlive: h.keepAlive,
-		Username: h.user, UsernameFlag: h.user != "", Password: []byte(h.password), PasswordFlag: h.password != "",
+		Username: h.user, UsernameFlag: h.user != "" || h.emptyFields, Password: []byte(h.password), PasswordFlag: h.password != "" || h.emptyFields,
 		Properties: cmp.Or(h.props, &v5.Properties{})}
 	if h.durable && p5.Properties.SessionExpiryInterval == nil {
 		p5.Properties.SessionExpiryInterval = new(uint32(math.MaxUint32))
@@ -90,17 +98,20 @@ func (s *server) connectPacket(h hello) []byte {
 		p5.WillFlag, p5.WillTopic, p5.WillMessage, p5.WillQOS, p5.WillRetain = true, w.topic, []byte(w.body), w.qos, w.retain
 		p5.WillProperties = cmp.Or(w.props, &v5.Properties{})
 	}
+	if h.bridge {
+		p5.ProtocolVersion |= 0x80
+	}
 	if s.version == 3 {
 		p5.ProtocolName = "MQIsdp"
 	}
 	return s.encode(&v3.ConnectPacket{FixedHeader: v3.FixedHeader{MessageType: v3.Connect}, ProtocolName: p5.ProtocolName,
-		ProtocolVersion: s.version, ClientIdentifier: h.id, CleanSession: !h.durable, Keepalive: h.keepAlive, Username: h.user,
+		ProtocolVersion: p5.ProtocolVersion, ClientIdentifier: h.id, CleanSession: !h.durable, Keepalive: h.keepAlive, Username: h.user,
 		UsernameFlag: p5.UsernameFlag, Password: p5.Password, PasswordFlag: p5.PasswordFlag, WillFlag: p5.WillFlag, WillTopic: p5.WillTopic,
 		WillMessage: p5.WillMessage, WillQos: p5.WillQOS, WillRetain: p5.WillRetain}, p5)
 }
 
 func (s *server) tryConnect(h hello) (*client, error) {
-	c, err := s.open(h.tls)
+	c, err := s.open(h)
 	if err != nil {
 		return nil, err
 	}
@@ -340,7 +351,7 @@ func (c *client) disconnect() {
 // vanish ends the connection without DISCONNECT.
 func (c *client) vanish() {
 	c.t.Helper()
-	must(c.t, c.nc.(*net.TCPConn).CloseWrite())
+	must(c.t, c.nc.(interface{ CloseWrite() error }).CloseWrite())
 	c.awaitEnd()
 }
 

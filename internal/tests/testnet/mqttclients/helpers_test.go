@@ -24,9 +24,10 @@ func TestMain(m *testing.M) {
 // server is a queue manager with the running channel MQTT, whose clients run as the user device.
 type server struct {
 	*testnet.Node
-	t       *testing.T
-	addr    string
-	version byte // the protocol level of its clients
+	t          *testing.T
+	addr       string
+	version    byte // the protocol level of its clients
+	webSockets bool // its clients use them
 }
 
 // setup takes the port. It can be repeated.
@@ -40,7 +41,10 @@ func newServer(t *testing.T, version byte) *server {
 }
 
 func startServer(t *testing.T, name string, version byte, o testnet.Options) *server {
-	s := &server{Node: testnet.Start(t, name, o), t: t, addr: testnet.FreeAddr(t), version: version}
+	if *overWebSockets {
+		o.INI += originsINI
+	}
+	s := &server{Node: testnet.Start(t, name, o), t: t, addr: testnet.FreeAddr(t), version: version, webSockets: *overWebSockets}
 	s.MQSC(setup, portOf(s.addr))
 	return s
 }

@@ -36,7 +36,7 @@ func TestABadPacketClosesOnlyItsConnection(t *testing.T) {
 			equal(t, "log entries", entries()-before, 1)
 		}
 		for cause, first := range map[string]string{"exceeds the limit of 32768": "\x10\xff\xff\x03", "not the CONNECT": "\xc0\x00"} {
-			c, err := s.open(nil)
+			c, err := s.open(hello{})
 			must(t, err)
 			c.write([]byte(first))
 			c.wantEnd(0)

@@ -11,6 +11,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
+const python = "/usr/bin/python3" // Debian's packages are for this one
+
 func run(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -40,10 +42,9 @@ func TestMosquittoExchangesMessagesWithMQ(t *testing.T) {
 
 func TestPaho(t *testing.T) {
 	testtier.Long(t)
-	const python = "/usr/bin/python3" // Debian's packages are for this one
 	requireClient(t, python, "-c", "import paho.mqtt.client")
 	eachVersion(t, func(t *testing.T, s *server) {
-		run(t, exec.CommandContext(t.Context(), python, "-B", "testdata/paho_checks.py", portOf(s.addr), fmt.Sprint(s.version)))
+		run(t, exec.CommandContext(t.Context(), python, "-B", "testdata/paho_checks.py", portOf(s.addr), fmt.Sprint(s.version), "tcp"))
 	})
 }
 

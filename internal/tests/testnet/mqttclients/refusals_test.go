@@ -67,6 +67,9 @@ REFRESH SECURITY TYPE(CONNAUTH)`},
 	{name: "JAASCFG", only: "MQTT", attributes: "JAASCFG('login')"},
 	{name: "SSLKEYR", only: "MQTT", attributes: "SSLKEYR('own')"},
 	{name: "PROTOCOL", only: "MQTT", attributes: "PROTOCOL(MQTTV3)"},
+	{name: "no WebSocketOrigins", only: "WebSocket", ini: "MQTT:\n WebSocketOrigins=\n", client: hello{origin: pageOrigin}},
+	{name: "another origin", only: "WebSocket", client: hello{origin: "https://other.example.com"}},
+	{name: "PROTOCOL", only: "WebSocket", attributes: "PROTOCOL(MQTTV3,MQTTV311)"},
 	{name: "asserted administrator", only: "MQTT", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "mqm"},
 		mqsc: "SET CHLAUTH(CH) TYPE(BLOCKUSER) USERLIST('nobody')"},
 	{name: "lost SUB", only: "MQTT", prepare: leaveSession, client: hello{durable: true},
@@ -119,13 +122,19 @@ var loginProtocols = []struct {
 		}
 		return err
 	}},
-	{"MQTT", "MQTT", func(s *server, h hello) error {
-		c, err := s.tryConnect(h)
-		if c != nil && c.connack.code() != 0 {
-			return fmt.Errorf("%w: %s", err, c.connack.props.ReasonString)
-		}
-		return err
+	{"MQTT", "MQTT", loginWithMQTT},
+	{"WebSocket", "MQTT", func(s *server, h hello) error {
+		s.webSockets = true
+		return loginWithMQTT(s, h)
 	}},
+}
+
+func loginWithMQTT(s *server, h hello) error {
+	c, err := s.tryConnect(h)
+	if c != nil && c.connack.code() != 0 {
+		return fmt.Errorf("%w: %s", err, c.connack.props.ReasonString)
+	}
+	return err
 }
 
 func TestRefusedLogins(t *testing.T) {
@@ -174,7 +183,8 @@ func TestRefusedLogins(t *testing.T) {
 }
 
 func (c refusalCause) start(t *testing.T, channelType string) *server {
-	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Embedded: true, INI: c.ini}), t: t, addr: testnet.FreeAddr(t), version: 5}
+	o := testnet.Options{Embedded: true, INI: originsINI + c.ini}
+	s := &server{Node: testnet.Start(t, "QM", o), t: t, addr: testnet.FreeAddr(t), version: 5}
 	for _, user := range []string{"device", "other"} {
 		s.MQSC(`SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('%[1]s') AUTHADD(CONNECT)
 SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('%[1]s') AUTHADD(PUB,SUB)`, user)

@@ -44,6 +44,27 @@ func TestAClientNeedsAnIdentity(t *testing.T) {
 	})
 }
 
+func TestEmptyCredentialsCountAsNone(t *testing.T) {
+	eachVersion(t, func(t *testing.T, s *server) {
+		empty := hello{id: "c", emptyFields: true}
+		s.connect(empty).disconnect()
+		s.requirePasswords(auth.CheckOptional, "device")
+		s.connect(empty)
+		contains(t, s.MQSC("DISPLAY CHSTATUS(MQTT) CLIENTID('c')"), "MCAUSER(device)")
+		s.wantDenial(hello{id: "c", user: "device", emptyFields: true})
+		s.wantDenial(hello{id: "c", password: "secret", emptyFields: true})
+
+		s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) JAASCFG('login')")
+		s.wantDenial(empty)
+		s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) JAASCFG(' ') MCAUSER(' ')")
+		s.wantDenial(empty)
+		s.MQSC(`ALTER CHANNEL(MQTT) CHLTYPE(MQTT) MCAUSER('device')
+ALTER AUTHINFO(PW) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED)
+REFRESH SECURITY TYPE(CONNAUTH)`)
+		s.wantDenial(empty)
+	})
+}
+
 func TestAUserStaysWithinItsAuthority(t *testing.T) {
 	eachVersion(t, func(t *testing.T, s *server) {
 		s.requirePasswords(auth.CheckAll, "device", "guest")

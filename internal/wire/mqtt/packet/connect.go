@@ -15,6 +15,7 @@ const Forever = math.MaxUint32
 // Connect is a CONNECT packet, in the terms of MQTT 5.
 type Connect struct {
 	Version     Version
+	Bridge      bool // it is another broker, which needs Options.ForBridge
 	ClientID    string
 	CleanStart  bool
 	KeepAlive   uint16 // seconds
@@ -40,17 +41,20 @@ const (
 	connectVarSize = 4 // the level, the flags and the keep-alive
 )
 
+// bridgeBit is what Mosquitto's bridge adds to the protocol level of MQTT 3, which has no options for subscriptions.
+const bridgeBit = 0x80
+
 // DecodeConnect reads a client's first packet. After an error, Version is that in which to answer, or 0 for no answer.
 func DecodeConnect(r Raw) (c Connect, err error) {
 	name, rest, ok := cutField(r.Body)
 	if r.Header != byte(CONNECT)<<4 || !ok || len(rest) < connectVarSize || string(name) != "MQTT" && string(name) != "MQIsdp" {
 		return c, Errorf(ProtocolError, "its first packet is not the CONNECT of MQTT")
 	}
-	v, flags := Version(rest[0]), rest[1]
-	if v < V31 || v > V5 || (v == V31) != (string(name) == "MQIsdp") {
-		return Connect{Version: V311}, Errorf(UnsupportedVersion, "protocol level %d is not supported", v)
+	v, bridge, flags := Version(rest[0]&^bridgeBit), rest[0]&bridgeBit != 0, rest[1]
+	if v < V31 || v > V5 || v == V5 && bridge || (v == V31) != (string(name) == "MQIsdp") {
+		return Connect{Version: V311}, Errorf(UnsupportedVersion, "protocol level %d is not supported", rest[0])
 	}
-	c = Connect{Version: v, ReceiveMaximum: math.MaxUint16, MaxPacketSize: math.MaxUint32}
+	c = Connect{Version: v, Bridge: bridge, ReceiveMaximum: math.MaxUint16, MaxPacketSize: math.MaxUint32}
 	if v == V5 {
 		err = c.unpack5(r.Body)
 	} else {

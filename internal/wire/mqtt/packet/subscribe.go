@@ -26,6 +26,9 @@ func (o Options) NoLocal() bool { return o&4 != 0 }
 // RetainAsPublished reports whether deliveries keep the publisher's RETAIN flag.
 func (o Options) RetainAsPublished() bool { return o&8 != 0 }
 
+// ForBridge returns the options with NoLocal and RetainAsPublished.
+func (o Options) ForBridge() Options { return o | 4 | 8 }
+
 // WantsRetained reports whether a SUBSCRIBE asks for the retained messages.
 func (o Options) WantsRetained(isNew bool) bool { return o>>4 == 0 || o>>4 == 1 && isNew }
 

@@ -1,13 +1,14 @@
-"""Checks an MQTT channel on loopback with Eclipse Paho. The arguments are the port and the protocol level."""
+"""Checks an MQTT channel on loopback with Eclipse Paho. The arguments are the port, the protocol level, and tcp, ws or wss."""
 import queue
 import socket
+import ssl
 import sys
 
 import paho.mqtt.client as mqtt
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-PORT, LEVEL = int(sys.argv[1]), int(sys.argv[2])
+PORT, LEVEL, TRANSPORT = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
 WAIT = 300  # seconds; it only ends a hang
 
 
@@ -19,7 +20,10 @@ class Client:
             properties = Properties(PacketTypes.CONNECT)
             properties.SessionExpiryInterval = 3600 if durable else 0
             options, session = {}, {"clean_start": not durable, "properties": properties}
-        self.paho = paho = mqtt.Client(name, protocol=LEVEL, reconnect_on_failure=False, **options)
+        transport = "tcp" if TRANSPORT == "tcp" else "websockets"
+        self.paho = paho = mqtt.Client(name, protocol=LEVEL, transport=transport, reconnect_on_failure=False, **options)
+        if TRANSPORT == "wss":
+            paho.tls_set(cert_reqs=ssl.CERT_NONE)  # the test certificates name no host
         paho.on_connect = lambda _c, _u, flags, *_: self.events.put(flags["session present"])
         paho.on_subscribe = paho.on_disconnect = lambda *_: self.events.put(None)
         paho.on_message = lambda _c, _u, m: self.messages.put(m)
@@ -45,7 +49,8 @@ class Client:
         return m
 
     def vanish(self):
-        self.paho.socket().shutdown(socket.SHUT_WR)
+        with socket.fromfd(self.paho.socket().fileno(), socket.AF_INET, socket.SOCK_STREAM) as below:
+            below.shutdown(socket.SHUT_WR)
         self.events.get(timeout=WAIT)
 
 
