@@ -4,6 +4,7 @@ go 1.26.0
 
 require (
 	github.com/Azure/go-amqp v1.7.0
+	github.com/coder/websocket v1.8.15
 	github.com/nats-io/nats.go v1.55.0
 	github.com/qmgrd/qmgrd v0.0.0
 	github.com/rabbitmq/amqp091-go v1.16.0

@@ -52,6 +52,7 @@ func (t *trial) startMQTT() (addr string, err error) {
 }
 
 func (t *trial) dialMQTT(addr string, o mqttOptions) (*mqttConn, error) {
+	o.webSocket = t.webSockets
 	c, err := dialMQTT(addr, o)
 	if err == nil {
 		t.cleanup(c.close)
@@ -98,7 +99,15 @@ func (t *trial) mqttQoS0() error {
 	}, nil, got.count)
 }
 
-func (t *trial) mqttQoS1() error {
+func (t *trial) mqttQoS1() error { return t.mqttDurablePairs("MQTT, QoS 1, 16+16 durable") }
+
+// mqttWebSockets compares qmgrd with itself: the other peers use plain MQTT.
+func (t *trial) mqttWebSockets() error {
+	t.webSockets = t.peer == "qmgrd"
+	return t.mqttDurablePairs("MQTT over WebSockets, QoS 1, 16+16 durable")
+}
+
+func (t *trial) mqttDurablePairs(title string) error {
 	addr, err := t.startMQTT()
 	var got tally
 	publishers := make([]*mqttConn, mqttPairs)
@@ -110,7 +119,7 @@ func (t *trial) mqttQoS1() error {
 	}
 	t.markIdle()
 	body, each := make([]byte, mqttSize), t.items/mqttPairs
-	return t.timed("MQTT, QoS 1, 16+16 durable", each*mqttPairs, func() error {
+	return t.timed(title, each*mqttPairs, func() error {
 		var all sync.WaitGroup
 		failures := make([]error, mqttPairs)
 		for i, p := range publishers {

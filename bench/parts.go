@@ -30,6 +30,7 @@ const (
 	viaChannels     = "qmgrd-channels"
 	withNormalClass = "qmgrd-nonpersistent"
 	withPersistence = "qmgrd-persistent"
+	withPlainMQTT   = "qmgrd-plain"
 )
 
 // withoutSyncs is a NATS stream in files, which are synced every two minutes.
@@ -46,6 +47,7 @@ var parts = []part{
 	{"new-topics", 1_000_000, (*trial).newTopics, []string{"nats", "mosquitto"}},
 	{"mqtt-qos0", 1_000_000, (*trial).mqttQoS0, []string{"nats", "mosquitto"}},
 	{"mqtt-qos1", 32_000, (*trial).mqttQoS1, []string{"nats"}},
+	{"mqtt-websockets", 32_000, (*trial).mqttWebSockets, []string{withPlainMQTT}},
 	{"mqtt-retained", 200_000, (*trial).mqttRetained, []string{"mosquitto"}},
 	{"mqtt-idle", 10_000, (*trial).mqttIdle, []string{withoutSyncs, "mosquitto"}},
 	{"npmclass-rate", 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},

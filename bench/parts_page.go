@@ -17,7 +17,7 @@ func (r partRow) String() string { return fmt.Sprintf("%s (%d)", r.work, r.items
 
 var partPeerNames = map[string]string{viaChannels: "qmgrd, messages on channels", withNormalClass: "qmgrd, NPMCLASS(NORMAL)",
 	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline",
-	directAll: "qmgrd, direct delivery of all", directOff: "qmgrd, no direct delivery"}
+	directAll: "qmgrd, direct delivery of all", directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT"}
 
 // partValue is 0 for what was not measured.
 func (m *matrix) partValue(peer string, row partRow, metric string) float64 {

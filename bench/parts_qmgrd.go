@@ -23,7 +23,11 @@ func (t *trial) startQmgrd(name string, createFlags ...string) (*qmgrdConn, erro
 		return nil, err
 	}
 	script := filepath.Join(t.dir, name+".mqsc")
-	err := cmp.Or(extendIni(t.dir, name), os.WriteFile(script, []byte(clientAccess()+"DEFINE QLOCAL(IN)"+unlimitedDepth+"\n"), 0o600))
+	ini := *qmgrdIni
+	if t.webSockets {
+		ini += "\nMQTT:\n WebSocketOrigins=http://localhost\n"
+	}
+	err := cmp.Or(extendIni(t.dir, name, ini), os.WriteFile(script, []byte(clientAccess()+"DEFINE QLOCAL(IN)"+unlimitedDepth+"\n"), 0o600))
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ type trial struct {
 	peer  string
 	items int
 
+	webSockets bool // its MQTT clients use them
+
 	servers  []*proc
 	cleanups []func()
 	idle     float64       // resident bytes of the servers before the work

@@ -38,7 +38,7 @@ func (p *qmgrdHA) create(n int) error {
 	if n == 0 {
 		err = p.instances[n].Prepare(dir)
 	} else if err = runIn(dir, "", *qmgrdBin, "create", qmgrdName, "--instance", name); err == nil {
-		err = extendIni(dir, qmgrdName)
+		err = extendIni(dir, qmgrdName, *qmgrdIni)
 	}
 	if err != nil {
 		return err

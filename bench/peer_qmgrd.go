@@ -112,15 +112,15 @@ func (p *qmgrdPeer) Prepare(dir string) error {
 	}
 	return errors.Join(run("", p.program(), "start", qmgrdName, "--create", "--detach"),
 		run(script, p.runmqsc(), qmgrdName),
-		run("", p.program(), "stop", qmgrdName, "-w"), extendIni(dir, qmgrdName))
+		run("", p.program(), "stop", qmgrdName, "-w"), extendIni(dir, qmgrdName, *qmgrdIni))
 }
 
-func extendIni(dir, name string) error {
+func extendIni(dir, name, text string) error {
 	f, err := os.OpenFile(filepath.Join(dir, name, "qm.ini"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(*qmgrdIni)
+	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
 }
 

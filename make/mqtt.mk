@@ -10,7 +10,7 @@ crash-mqtt: ## cut the power 300 times under MQTT clients, and kill their queue 
 		./internal/tests/testnet/mqttclients
 
 bench-mqtt: ## measure MQTT beside Mosquitto and NATS
-	$(MAKE) bench-parts BENCH_PARTS=mqtt-qos0,mqtt-qos1,mqtt-retained,mqtt-idle
+	$(MAKE) bench-parts BENCH_PARTS=mqtt-qos0,mqtt-qos1,mqtt-websockets,mqtt-retained,mqtt-idle
 
 e2e-mqtt:
 	e2e/mqtt
