@@ -140,10 +140,12 @@ func TestSerializeMadeTrees(t *testing.T) {
 		{"CREATE FIELD OutputRoot.XMLNSC.a TYPE XMLNSC.Field + XMLNSC.base64Binary VALUE X'01';", "<a>AQ==</a>"},
 		{"SET OutputRoot.XMLNSC.(XMLNSC.base64Binary)a = X'02'; SET OutputRoot.XMLNSC.(XMLNSC.base64Binary)a = X'01';", "<a>AQ==</a>"},
 		{"SET OutputRoot.XMLNSC.(XMLNSC.Field + XMLNSC.base64Binary)a = 'text';", "<a>text</a>"},
-		{"SET Environment.x.(XMLNSC.base64Binary)b = X'01'; SET OutputRoot.XMLNSC.a = Environment.x; SET OutputRoot.XMLNSC.a.c = Environment.x.b;",
+		{"SET Environment.x.(XMLNSC.base64Binary)b = X'01'; SET OutputRoot.XMLNSC.a = Environment.x;" +
+			"SET OutputRoot.XMLNSC.a.c = Environment.x.b;",
 			"<a><b>AQ==</b><c>AQ==</c></a>"},
 		{"SET OutputRoot.XMLNSC.(XMLNSC.base64Binary)a = X'01'; SET OutputRoot.XMLNSC.a TYPE = XMLNSC.Field;", "<a>01</a>"},
-		{"SET Environment.(XMLNSC.base64Binary)b = X'01'; SET OutputRoot.XMLNSC.a = FIELDTYPE(Environment.b) - XMLNSC.base64Binary = XMLNSC.Field;",
+		{"SET Environment.(XMLNSC.base64Binary)b = X'01';" +
+			"SET OutputRoot.XMLNSC.a = FIELDTYPE(Environment.b) - XMLNSC.base64Binary = XMLNSC.Field;",
 			"<a>true</a>"},
 		{"SET OutputRoot.XMLNSC.a = 'x < y & z';", "<a>x &lt; y &amp; z</a>"},
 		{"SET OutputRoot.XMLNSC.a.b = ''; SET OutputRoot.XMLNSC.a.c VALUE = NULL;", "<a><b/><c/></a>"},
