@@ -108,3 +108,13 @@ func TestPlainPasswordsSetting(t *testing.T) {
 		}
 	}
 }
+
+func TestABadOriginStopsTheStart(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, FileName), []byte("MQTT:\n WebSocketOrigins=https://a.example, b.example\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Read(dir); err == nil || !strings.Contains(err.Error(), `qm.ini:2: WebSocketOrigins: "b.example" is not an origin`) {
+		t.Errorf("got %v", err)
+	}
+}

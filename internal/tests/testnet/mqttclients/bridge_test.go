@@ -49,8 +49,8 @@ func (s *server) startBridge() (edge *server) {
 	requireClient(t, "test", "-x", program)
 	edge = &server{t: t, addr: testnet.FreeAddr(t), version: 5}
 	config := filepath.Join(t.TempDir(), "mosquitto.conf")
-	must(t, os.WriteFile(config, fmt.Appendf(nil, "listener %s 127.0.0.1\nallow_anonymous true\nconnection hub\naddress %s\ntopic site/# both 1\n",
-		portOf(edge.addr), s.addr), 0o644))
+	const settings = "listener %s 127.0.0.1\nallow_anonymous true\nconnection hub\naddress %s\ntopic site/# both 1\n"
+	must(t, os.WriteFile(config, fmt.Appendf(nil, settings, portOf(edge.addr), s.addr), 0o644))
 	var out bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), program, "-c", config)
 	cmd.Stdout, cmd.Stderr = &out, &out

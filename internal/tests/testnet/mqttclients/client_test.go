@@ -89,8 +89,8 @@ func (s *server) encode(p3 v3.ControlPacket, p5 io.WriterTo) []byte {
 
 func (s *server) connectPacket(h hello) []byte {
 	p5 := &v5.Connect{ProtocolName: "MQTT", ProtocolVersion: s.version, ClientID: h.id, CleanStart: !h.durable, KeepAlive: h.keepAlive,
-		Username: h.user, UsernameFlag: h.user != "" || h.emptyFields, Password: []byte(h.password), PasswordFlag: h.password != "" || h.emptyFields,
-		Properties: cmp.Or(h.props, &v5.Properties{})}
+		Username: h.user, UsernameFlag: h.user != "" || h.emptyFields, Password: []byte(h.password),
+		PasswordFlag: h.password != "" || h.emptyFields, Properties: cmp.Or(h.props, &v5.Properties{})}
 	if h.durable && p5.Properties.SessionExpiryInterval == nil {
 		p5.Properties.SessionExpiryInterval = new(uint32(math.MaxUint32))
 	}

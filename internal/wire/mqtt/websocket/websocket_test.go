@@ -72,8 +72,8 @@ func TestReadReturnsAllThatHasArrived(t *testing.T) {
 			t.Errorf("got %q, %v; want %q", got[:n], err, want)
 		}
 		s.End()
-		if !strings.Contains(client.String(), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=") || !strings.HasSuffix(client.String(), "\x8a\x01?\x88\x02\x03\xe8") {
-			t.Errorf("the key of RFC 6455, the pong or the close frame is missing in %q", client.String())
+		if sent := client.String(); !strings.Contains(sent, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=") || !strings.HasSuffix(sent, "\x8a\x01?\x88\x02\x03\xe8") {
+			t.Errorf("the key of RFC 6455, the pong or the close frame is missing in %q", sent)
 		}
 	}
 }
