@@ -11,7 +11,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/server/fap"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
 )
@@ -22,7 +21,8 @@ type portGate struct{ c *Server }
 // channelPort is a listener that belongs to one channel.
 type channelPort struct {
 	net.Listener
-	channel string
+	channel          string
+	neverAskBrowsers func() bool
 }
 
 // tlsConfig returns the TLS configuration for a peer.
@@ -33,15 +33,12 @@ func (d *doorway) tlsConfig(peer *begun) *tls.Config {
 	}
 	sc, _ := d.c.qm.ServerConn(port.channel)
 	policy := tlsPolicy(&sc)
-	if o := d.c.qm.Lookup(objdef.ClassChannel, port.channel); o != nil {
-		def := o.Def()
-		policy.NeverAskBrowsers = def != nil && def.Get("SSLCAUTH") == "NEVER"
-	}
+	policy.NeverAskBrowsers = port.neverAskBrowsers()
 	return d.c.keys.ChannelServer(port.channel, policy)
 }
 
-func (g portGate) Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn)) {
-	d := newDoorway(ctx, g.c, channel, channelPort{l, channel})
+func (g portGate) Accept(ctx context.Context, channel string, l net.Listener, neverAskBrowsers func() bool, accepted func(net.Conn)) {
+	d := newDoorway(ctx, g.c, channel, channelPort{l, channel, neverAskBrowsers})
 	defer d.wg.Wait()
 	for {
 		nc, err := d.Accept()

@@ -60,7 +60,8 @@ func New(o portchannel.Options, origins websocket.Origins) *Engine {
 		groups: map[string]*group{}, conns: map[*conn]bool{}}
 	e.memory.init()
 	e.Channels = portchannel.New(portchannel.Protocol{Type: "MQTT", Service: hosted.MQTTService, Hosted: true, Purge: e.purge,
-		Unusable: e.unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", Describe: describe, Absent: e.absentRows}, o)
+		Unusable: e.unusable, NewClient: e.newConn, Goodbye: "DISCONNECT", Describe: describe, Absent: e.absentRows,
+		NeverAsksBrowsers: e.neverAsksBrowsers}, o)
 	return e
 }
 
@@ -136,7 +137,7 @@ func (e *Engine) unusable(d *objdef.Def) error {
 	switch {
 	case !objdef.Blank(d.Get("SSLKEYR")):
 		return errors.New("it has its own SSLKEYR; clear that, and set SSLCIPH to use the keys of the queue manager")
-	case !plain && (!hasProtocol(d, webSockets) || len(e.origins) == 0):
+	case !plain && !e.admitsWebSockets(d):
 		return errors.New("its PROTOCOL has neither MQTTV3 nor MQTTV311, and WebSockets need both HTTP there and WebSocketOrigins in qm.ini")
 	}
 	return nil

@@ -6,9 +6,19 @@ import (
 	"os"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/packet"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/websocket"
 )
+
+func (e *Engine) admitsWebSockets(d *objdef.Def) bool {
+	return hasProtocol(d, webSockets) && len(e.origins) > 0
+}
+
+// neverAsksBrowsers is false without WebSockets, because a device can offer HTTP in its TLS hello too, and rely on its certificate.
+func (e *Engine) neverAsksBrowsers(d *objdef.Def) bool {
+	return e.admitsWebSockets(d) && d.Get("SSLCAUTH") == "NEVER"
+}
 
 // acceptWebSocket answers the handshake of a client that begins with one. Its packets then pass through c.ws.
 func (c *conn) acceptWebSocket() error {

@@ -18,8 +18,8 @@ import (
 // Gate applies the checks that these channels share with client channels.
 type Gate interface {
 	// Accept passes on the connections that are not blocked, with TLS if the peer starts it. It returns once ctx has
-	// ended and l is closed.
-	Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn))
+	// ended and l is closed. Each TLS handshake calls neverAskBrowsers.
+	Accept(ctx context.Context, channel string, l net.Listener, neverAskBrowsers func() bool, accepted func(net.Conn))
 	// Identify applies the TLS attributes, CHLAUTH and CONNAUTH. It has logged and counted any error that is not a *Refusal.
 	Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error)
 	// Enter counts an identified client against the instance limits.

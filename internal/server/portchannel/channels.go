@@ -47,6 +47,8 @@ type Protocol struct {
 	Describe func(row map[string]string, d *objdef.Def, client *Socket) // adds to a status row; client is nil for the channel's
 	// Absent returns the status rows of the disconnected clients that match an id.
 	Absent func(r *executor.Request, clientID string) []map[string]string
+	// NeverAsksBrowsers reports whether a channel's TLS handshake must not ask a browser for a certificate.
+	NeverAsksBrowsers func(d *objdef.Def) bool
 }
 
 // Set is all channels of one type.
@@ -177,6 +179,11 @@ func (s *Set) unusable(d *objdef.Def) error {
 	return s.protocol.Unusable(d)
 }
 
+func (s *Set) neverAsksBrowsers(name string) bool {
+	d := s.definition(name)
+	return d != nil && s.protocol.NeverAsksBrowsers != nil && s.protocol.NeverAsksBrowsers(d)
+}
+
 // listen starts a stopped channel. The caller holds s.control.
 func (s *Set) listen(d *objdef.Def) error {
 	name, addr := d.Name, listenAddress(d)
@@ -208,7 +215,7 @@ func (s *Set) listen(d *objdef.Def) error {
 		defer close(done)
 		select {
 		case <-s.ready:
-			s.gate.Accept(ctx, name, l, func(nc net.Conn) { s.accepted(ch, nc) })
+			s.gate.Accept(ctx, name, l, func() bool { return s.neverAsksBrowsers(name) }, func(nc net.Conn) { s.accepted(ch, nc) })
 		case <-ctx.Done():
 		}
 	})

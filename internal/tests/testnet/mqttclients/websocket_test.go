@@ -103,25 +103,42 @@ func TestProtocolHTTPAdmitsOnlyWebSockets(t *testing.T) {
 	}
 }
 
+// asksForCertificate makes a TLS handshake in which the client offers some protocols.
+func (s *server) asksForCertificate(protocols ...string) (asked bool) {
+	config := &tls.Config{InsecureSkipVerify: true, NextProtos: protocols} // the test certificates name no host
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		asked = true
+		return &tls.Certificate{}, nil
+	}
+	c, err := s.plain().open(hello{tls: config})
+	must(s.t, err)
+	defer c.nc.Close()
+	must(s.t, c.nc.(*tls.Conn).Handshake())
+	return asked
+}
+
 func TestAWebSocketOfABrowserIsNotAskedForACertificate(t *testing.T) {
+	const alter = "ALTER CHANNEL(MQTT) CHLTYPE(MQTT) "
+	browser := hello{id: "c", tls: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}}
 	s := newWebSocketServer(t, 4)
 	s.UseCertificate("one")
-	isAsked := func(protocols ...string) (asked bool) {
-		config := &tls.Config{InsecureSkipVerify: true, NextProtos: protocols} // the test certificates name no host
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			asked = true
-			return &tls.Certificate{}, nil
-		}
-		s.connect(hello{id: "c", tls: config}).disconnect()
-		return asked
+	s.MQSC(alter + "SSLCIPH(ANY_TLS12_OR_HIGHER)")
+	s.connect(browser).disconnect()
+	equal(t, "a browser by default", s.asksForCertificate("http/1.1"), false)
+	equal(t, "a device by default", s.asksForCertificate(), true)
+	for _, attribute := range []string{"SSLCAUTH(OPTIONAL)", "PROTOCOL(MQTTV311)"} {
+		s.MQSC(alter+"SSLCAUTH(NEVER)\n"+alter+"%s", attribute)
+		equal(t, "a browser with "+attribute, s.asksForCertificate("http/1.1"), true)
 	}
+	s.MQSC(alter + "PROTOCOL(HTTP) SSLCAUTH(REQUIRED)")
+	s.wantDenial(browser)
+}
+
+func TestWithoutWebSocketsEveryClientIsAskedForACertificate(t *testing.T) {
+	s := newServer(t, 4)
+	s.UseCertificate("one")
 	s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) SSLCIPH(ANY_TLS12_OR_HIGHER)")
-	equal(t, "a browser by default", isAsked("http/1.1"), false)
-	equal(t, "a device by default", isAsked(), true)
-	s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) SSLCAUTH(OPTIONAL)")
-	equal(t, "a browser with OPTIONAL", isAsked("http/1.1"), true)
-	s.MQSC("ALTER CHANNEL(MQTT) CHLTYPE(MQTT) SSLCAUTH(REQUIRED)")
-	s.wantDenial(hello{id: "c", tls: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}})
+	equal(t, "a device that offers HTTP", s.asksForCertificate("http/1.1"), true)
 }
 
 func TestPacketsNeedNotMatchWebSocketFrames(t *testing.T) {
