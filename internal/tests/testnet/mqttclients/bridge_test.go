@@ -32,6 +32,17 @@ func TestABridgeGetsNoEchoAndKeepsRetain(t *testing.T) {
 	s.WaitLog("protocol level 133 is not supported")
 }
 
+// Release 0.8.0 made Mosquitto's bridge fall back to an ordinary session, which it resumes after the upgrade.
+func TestABridgeGetsNoEchoInItsEarlierSession(t *testing.T) {
+	s := newServer(t, 4)
+	s.resume("bridge").subscribe(1, "site/#").disconnect()
+	s.Restart()
+	bridge := s.connect(hello{id: "bridge", bridge: true, durable: true}).subscribe(1, "site/#")
+	equal(t, "session present", bridge.connack.present, true)
+	bridge.publish("site/edge", 1, "its own")
+	bridge.expectNothingFrom(s.dial("other"), "site/marker")
+}
+
 // expectNothingFrom checks that a marker from another client is the next message.
 func (c *client) expectNothingFrom(publisher *client, topic string) {
 	c.t.Helper()

@@ -41,6 +41,7 @@ func upgradeSessions(t *testing.T, s *server, end func(*testnet.Node)) {
 	inFlight = append(inFlight, c.next())
 	end(s.Node)
 	s.Upgrade()
+	contains(t, s.answer(handshake(pageOrigin)), "403 Forbidden") // although its stored PROTOCOL has HTTP
 
 	p, unreleased.dup, repeated.dup = s.resume("p"), true, true
 	equal(t, "session present", p.connack.present, s.version > 3)
