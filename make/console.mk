@@ -8,7 +8,7 @@ typecheck: ## check the types of the web console, its tests and the examples (ne
 	e2e/mqi/typecheck
 
 e2e-console: build ## test the web console and MQTT.js in headless Chromium
-	GO=$(GO) BIN='$(CURDIR)/$(BIN)' e2e/console/run features topics actions selection mqtt paging
+	GO=$(GO) BIN='$(CURDIR)/$(BIN)' e2e/console/run
 
 crash-console: ## page through a million topics and search a million messages in the web console
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run TestConsoleSearchBlocksNoGetter ./internal/server/web
