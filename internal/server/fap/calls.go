@@ -205,7 +205,7 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 		err = c.conn.PutBy(c.ctx, c, a.Hobj, md, pmo, b.Data, now || m.lent)
 		c.again = now && c.conn.Repeats()
 		if now && options&mqi.MQPMO_ASYNC_RESPONSE != 0 && c.conn.Gathered() == 0 {
-			c.overtaken(a.Hobj)
+			c.overtaken(a.Hobj, 1)
 		}
 	}
 	c.notePut(md, options, err)

@@ -47,7 +47,7 @@ func (c *conv) putAgain(m call) (hobj int32, served bool) {
 	if !c.conn.PutAgain(c, data) {
 		return 0, false
 	}
-	c.overtaken(hobj)
+	c.overtaken(hobj, 1)
 	return hobj, true
 }
 
@@ -61,16 +61,7 @@ func (c *conv) sendGathered(hobj int32) {
 		return
 	}
 	c.runWoken()
-	c.flow.n += n - 1
-	c.overtaken(hobj)
-}
-
-// overtaken has the reader wait for a getter that its puts have overtaken.
-func (c *conv) overtaken(hobj int32) {
-	c.flow.of = c.conn
-	if c.flow.put(hobj, c.taker) {
-		c.turn.ahead = &c.flow
-	}
+	c.overtaken(hobj, n)
 }
 
 // putOne serves one MQPUT in the reader; one that waits for the disk only with block.

@@ -39,7 +39,7 @@ func (c *conv) publishNow(m call) (served bool, err error) {
 	c.waitDisk(func() { err = c.put1(m, b, c) })
 	c.again1 = plain && c.again1
 	if async {
-		c.overtaken(noHandle)
+		c.overtaken(noHandle, 1)
 	}
 	return true, err
 }

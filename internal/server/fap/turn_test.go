@@ -7,41 +7,28 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/pacing"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
-// TestFlow: a reader waits for a getter that it has handed something, and hardly ever for one that does not catch up.
+// A flow follows the queue whose getter was handed a message, or the one that gets all messages.
 func TestFlow(t *testing.T) {
-	getter, other := &conv{}, &conv{}
 	var f flow
-	for range 1000 {
-		if f.put(1, nil) {
-			t.Fatal("waits for nobody")
+	f.put(1, 1, &conv{})
+	for range maxStrays - 1 {
+		if f.put(2, 1, nil) {
+			t.Fatal("waits for the getter of another queue")
 		}
 	}
-	f.put(1, getter)
-	waits := func(n int) (got int) {
-		for range n {
-			if f.put(1, nil) {
-				got++
-				f.waited(false)
-			}
-		}
-		return got
+	if !f.put(1, 100, nil) {
+		t.Error("does not wait for the getter that it has overtaken")
 	}
-	if n := waits(100_000); n < 5 || n > 12 {
-		t.Errorf("%d waits in vain during 100000 puts", n)
+	other := &conv{}
+	if f.put(2, 1, other); f.hobj != 2 || f.taker != other || f.put(2, 1, nil) {
+		t.Errorf("after a handoff on another queue: %+v", f)
 	}
-	f.waited(true)
-	if n := waits(flowEvery); n != 1 {
-		t.Errorf("%d waits, of which the last was of use", n)
-	}
-	if f.put(2, nil) {
-		t.Error("waits for the getter of another queue")
-	}
-	f.put(2, other)
-	if f.taker != other || f.n != 1 || f.every != flowEvery {
-		t.Errorf("%+v", f)
+	if f.put(3, maxStrays, nil); f.hobj != 3 || f.taker != nil {
+		t.Errorf("after many puts on another queue: %+v", f)
 	}
 }
 
@@ -53,32 +40,40 @@ type passes struct {
 
 func (p *passes) Passed(int32) (put, got uint64, depth int) { return p.put, p.got, p.depth }
 
-// TestFlowIsEmptied: while getters nearly keep up a reader waits with each message until the queue is empty; not when they take less
-// than half of what is put, nor when much lies there.
-func TestFlowIsEmptied(t *testing.T) {
-	var q passes
-	f := flow{of: &q}
-	f.put(1, &conv{})
-	for i, x := range []struct {
-		put, got uint64
-		depth    int
-		again    bool
-	}{{100, 50, 100, true}, {100, 49, 100, false}, {0, 0, 100, true}, {100, 100, flowDepth + 1, false}, {100, 100, flowDepth, true}} {
-		q = passes{q.put + x.put, q.got + x.got, x.depth}
-		f.every = flowEvery
-		f.waited(false)
-		if again := f.put(1, nil); again != x.again {
-			t.Errorf("%d: waits again %v", i, again)
-		}
+// The reader waits for getters that drain a backlog, whether or not it knows one of them.
+func TestReaderWaitsForABacklog(t *testing.T) {
+	for name, taker := range map[string]*conv{"no taker": nil, "a taker that has ended": {ended: true}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				q := &passes{depth: 100_000}
+				k, c := producer(t, clock.Real(), q)
+				c.taker = taker
+				c.overtaken(1, 1)
+				c.taker = nil
+				for range 1000 {
+					time.Sleep(time.Millisecond)
+					q.put, q.got = q.put+100, q.got+100
+					before := time.Now()
+					if c.overtaken(1, 100); k.turn.ahead != nil {
+						k.catchUp()
+					}
+					if time.Since(before) == pacing.MaxWait {
+						return
+					}
+				}
+				t.Error("the reader never waited")
+			})
+		})
 	}
-	f.waited(true)
-	if f.put(1, nil) {
-		t.Error("a wait of use, and the next one waits at once")
-	}
-	f.put(2, &conv{})
-	if f.put0 != 0 || f.got0 != 0 {
-		t.Error("what has passed one queue counts for the other")
-	}
+}
+
+func producer(t *testing.T, clk clock.Clock, q *passes) (*socket, *conv) {
+	k := &socket{s: &Server{opt: Options{Clock: clk}}, ctx: t.Context()}
+	k.out.init(pieces{list: make(chan string, 10)}, &k.wg, func(error) {}, func() {})
+	k.turn.home = k
+	c := &conv{k: k, turn: &k.turn}
+	c.setConn(passingConn{passes: q})
+	return k, c
 }
 
 // A connection may end while the reader waits for a getter, without being the conversation's owner: what it then looks at is the
@@ -89,24 +84,20 @@ func TestConnectionEndsWhileReaderWaits(t *testing.T) {
 
 func connectionEndsWhileReaderWaits(t *testing.T) {
 	clk := clock.NewFake(time.Unix(1000, 0))
-	s := &Server{opt: Options{Clock: clk}}
-	k := &socket{s: s, ctx: t.Context()}
-	k.out.init(pieces{list: make(chan string, 10)}, &k.wg, func(error) {}, func() {})
-	k.turn.home = k
-	c, getter := &conv{k: k, turn: &k.turn}, &conv{k: k, ctx: t.Context(), owned: true}
-	c.setConn(passingConn{passes: &passes{}})
+	k, c := producer(t, clk, &passes{put: 1, got: 1})
+	getter := &conv{k: k, ctx: t.Context(), owned: true}
 	for c.taker = getter; k.turn.ahead == nil; c.taker = nil {
-		c.overtaken(1)
+		c.overtaken(1, 1)
 	}
 	over := make(chan struct{}, 2)
 	go func() { k.catchUp(); over <- struct{}{} }()
 	synctest.Wait()
 	go func() { c.setConn(nil); over <- struct{}{} }()
 	synctest.Wait()
-	clk.Advance(flowWait)
+	clk.Advance(pacing.MaxWait)
 	<-over
 	<-over
-	if c.flow.n != flowEvery {
+	if !c.flow.put(1, 1, nil) {
 		t.Error("it did not look at what had passed the queue")
 	}
 }
