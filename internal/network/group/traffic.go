@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -36,6 +37,11 @@ func (s *Service) PutForChannel(qmgrName string) bool {
 		s.traffic.PutForChannel(qmgrName)
 	}
 	return peer
+}
+
+// CanDeliverAllDirectly implements qmgr.Sharing.
+func (s *Service) CanDeliverAllDirectly() bool {
+	return s.DirectMode() != direct.All && s.SafeDirectMode() == direct.All
 }
 
 // Sent implements qmgr.Sharing.

@@ -157,10 +157,14 @@ func (v *View) summary(r *Report) []topLine {
 	if r.Arrived != nil {
 		published += "  arrived/s " + per(*r.Arrived)
 	}
-	return []topLine{{title, style},
+	lines := []topLine{{title, style},
 		{fmt.Sprintf("connections %d  commits/s %s  syncs/s %s  written/s %s  log %s", r.Connections, per(r.Commits), per(r.Syncs),
 			written, size(float64(r.LogBytes))), stylePlain},
 		{fmt.Sprintf("topics %d%s  subscriptions %d  published/s %s", r.Topics, grown, r.Subscriptions, published), stylePlain}}
+	if r.CanDeliverAllDirectly {
+		lines = append(lines, topLine{"direct delivery is safe for all messages: qmgrd group direct " + r.Name + " all", styleNote})
+	}
+	return lines
 }
 
 // tables fill h lines: queues, and topics in the lower third when any are published to.

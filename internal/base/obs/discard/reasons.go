@@ -36,8 +36,8 @@ var (
 	// Queue-sharing groups.
 	IGQUndeliverable = unexpected("igq_undeliverable", "intra-group queuing can neither deliver nor dead-letter a nonpersistent message",
 		"repair its destination, or set DEADQ")
-	IGQInTransit = unexpected("igq_in_transit", "this member failed during the direct delivery of a nonpersistent message",
-		"use persistent messages, or run qmgrd group direct QM persistent")
+	IGQInTransit = unexpected("igq_in_transit", "this member failed during the direct delivery of a nonpersistent message, on release 0.8.0",
+		"upgrade every member, or run qmgrd group direct QM persistent")
 	StructureRecovered = expected("structure_recovered", "RECOVER CFSTRUCT removed them", "use persistent messages, and no TYPE(PURGE)")
 	GroupDissolved     = unexpected("group_dissolved", "the last member left its queue-sharing group with --force",
 		"empty the shared queues before leaving")

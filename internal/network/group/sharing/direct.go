@@ -1,7 +1,6 @@
 package sharing
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -12,9 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
-// This file is the group's setting for direct delivery, and the sender's use of etcd. See docs/internals/direct-delivery.md.
-
-const directSetting = "direct" // in the table meta
+// This file is the sender's use of etcd for direct delivery. See docs/internals/direct-delivery.md.
 
 // outbound is the state of the frames that this member sends.
 type outbound struct {
@@ -23,46 +20,6 @@ type outbound struct {
 	refreshed  time.Time         // when commitTime last got a sample, or one was asked for
 	unawaited  []*request        // undecided, although their callers have moved on
 	sending    map[string]Signal // by target; closed when the frame has its answer or its copies
-}
-
-// SetDirect changes a group's mode of direct delivery.
-func SetDirect(ctx context.Context, c clientv3.KV, group string, mode direct.Mode) error {
-	_, err := c.Txn(ctx).Then(clientv3.OpPut(keysOf(group).key(meta, directSetting), string(mode))).Commit()
-	return err
-}
-
-// ReadDirect returns a group's mode of direct delivery.
-func ReadDirect(ctx context.Context, c clientv3.KV, group string) (direct.Mode, error) {
-	resp, err := c.Txn(ctx).Then(clientv3.OpGet(keysOf(group).key(meta, directSetting))).Commit()
-	if err != nil {
-		return direct.Off, err
-	}
-	return modeOf(entryAt(resp, 0)), nil
-}
-
-func modeOf(e Entry) direct.Mode {
-	if e.Value == "" {
-		return direct.Off
-	}
-	mode, _ := direct.ParseMode(e.Value) // that of a later release counts as off
-	return mode
-}
-
-// DirectMode returns the mode that is in effect.
-func (m *Member) DirectMode() direct.Mode {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.directMode()
-}
-
-// directMode is off while a member is active that would take a copy for an ordinary message.
-func (v *view) directMode() direct.Mode {
-	for member, e := range v.tables[Active] {
-		if v.tables[links][member].Revision != e.Revision {
-			return direct.Off
-		}
-	}
-	return modeOf(v.tables[meta][directSetting])
 }
 
 // CommitTime estimates how long etcd takes for a transaction.

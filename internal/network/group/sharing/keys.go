@@ -50,6 +50,7 @@ const (
 	receipts  Table = "receipts"
 	links     Table = "link"
 	cuts      Table = "cut"
+	synced    Table = "synced"
 
 	claimSuffix   = "/c"
 	electedSuffix = "/t"

@@ -115,7 +115,8 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 		ops = append(ops, clientv3.OpPut(m.keys.key(receipts, m.opt.Name), m.process))
 	}
 	if m.opt.DeliveryQueue != "" && m.opt.LinkAddress != "" {
-		ops = append(ops, clientv3.OpPut(m.keys.key(links, m.opt.Name), m.opt.LinkAddress, clientv3.WithLease(lease.ID)))
+		ops = append(ops, clientv3.OpPut(m.keys.key(links, m.opt.Name), m.opt.LinkAddress, clientv3.WithLease(lease.ID)),
+			clientv3.OpPut(m.keys.key(synced, m.opt.Name), ""))
 	}
 	resp, err := c.Txn(ctx).If(unchanged(active, oldFence), hasValue(m.keys.key(Roster, m.opt.Name), m.opt.Instance)).Then(ops...).Commit()
 	if err != nil {
