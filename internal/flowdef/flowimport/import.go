@@ -46,7 +46,7 @@ func Import(path string) (*Result, error) {
 }
 
 func (w *workspace) importAll() *Result {
-	r, needed := &Result{Problems: w.problems}, map[string]bool{}
+	r := &Result{Problems: w.problems}
 	for _, f := range w.convertAll() {
 		r.Problems = append(r.Problems, f.Problems...)
 		if f.Problems.Errors() > 0 {
@@ -54,17 +54,31 @@ func (w *workspace) importAll() *Result {
 			continue
 		}
 		r.Imported = append(r.Imported, f)
-		maps.Copy(needed, f.esqlFiles)
 	}
 	r.checkConflicts()
 	r.Problems = append(r.Problems, w.unappliedOverrides()...).sorted()
-	names := namer{}
-	for _, f := range w.files {
-		if needed[f.name] {
-			r.sources = append(r.sources, esqlObject{names.name(f.project.name + "." + f.pathInProject()), f})
+	r.sources = w.nameSources(r.Imported)
+	return r
+}
+
+// nameSources names the ESQL files that the flows need. Those that release 0.8.0 imported go first, so that they keep their names.
+func (w *workspace) nameSources(flows []*Flow) (sources []esqlObject) {
+	names, needed := namer{}, map[string]bool{}
+	named := map[*file]bool{}
+	for _, recent := range []bool{false, true} {
+		for _, f := range flows {
+			if f.recent == recent {
+				maps.Copy(needed, f.esqlFiles)
+			}
+		}
+		for _, f := range w.files {
+			if needed[f.name] && !named[f] {
+				named[f] = true
+				sources = append(sources, esqlObject{names.name(f.project.name + "." + f.pathInProject()), f})
+			}
 		}
 	}
-	return r
+	return sources
 }
 
 // pathInProject is the file's path without its extension, with periods between the folders.
