@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-var jmsBuild = flag.String("jms", "../e2e/java/load/target", "with -page: where Maven has built e2e/java/load; empty leaves JMS out")
+var jmsBuild = flag.String("jms", "../e2e/java/load/target", "with -page or -parts: where Maven has built e2e/java/load; empty leaves JMS out")
 
 var jmsWarmUp = flag.Duration("jms-warm-up", 15*time.Second, "with -page: how long the JVMs run before they are measured")
 
-// jmsClient is a JVM that runs qmgrd.load.RequestReply against one broker.
+// jmsClient is a JVM that runs a program of e2e/java/load against one broker.
 type jmsClient struct {
 	broker string
 	cmd    *exec.Cmd
@@ -43,6 +43,14 @@ func portOf(addr string) string {
 func startJMSClient(dir, broker, addr string, c cell) (*jmsClient, error) {
 	argv := java("RequestReply", broker, portOf(addr), strconv.FormatBool(secure != nil), strconv.Itoa(c.producers),
 		strconv.Itoa(c.consumers), strconv.Itoa(c.size), strconv.FormatBool(c.work == workSelectors))
+	j, err := startJVM(dir, argv)
+	if err == nil {
+		j.broker = broker
+	}
+	return j, err
+}
+
+func startJVM(dir string, argv []string) (*jmsClient, error) {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, err := cmd.StdinPipe()
@@ -53,7 +61,7 @@ func startJMSClient(dir, broker, addr string, c cell) (*jmsClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &jmsClient{broker, cmd, in, bufio.NewReader(out)}, cmd.Start()
+	return &jmsClient{cmd: cmd, in: in, out: bufio.NewReader(out)}, cmd.Start()
 }
 
 func (j *jmsClient) measure(d time.Duration) (s sample, err error) {

@@ -12,8 +12,8 @@ import (
 
 // These peers are qmgrd with another mode of direct delivery than a new group has.
 const (
-	directAll = "qmgrd-direct-all"
-	directOff = "qmgrd-direct-off"
+	directPersistent = "qmgrd-direct-persistent"
+	directOff        = "qmgrd-direct-off"
 )
 
 const (
@@ -38,7 +38,7 @@ func (t *trial) groupRoute() (from, to *qmgrdConn, r *route, err error) {
 			"DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(BENCH) USAGE(XMITQ) MAXMSGL(64512)"+unlimitedDepth,
 			"ALTER QMGR IGQ(ENABLED) CMDSCOPE(*)")
 	}
-	if mode := map[string]string{directAll: "all", directOff: "off"}[t.peer]; mode != "" && err == nil {
+	if mode := map[string]string{directPersistent: "persistent", directOff: "off"}[t.peer]; mode != "" && err == nil {
 		err = runIn(t.dir, "", from.peer.program(), "group", "direct", from.peer.manager, mode)
 	}
 	if err := cmp.Or(err, from.peer.mqsc("DEFINE QREMOTE(OUT) RNAME(IN) RQMNAME(QM1)")); err != nil {

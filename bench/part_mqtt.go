@@ -61,10 +61,10 @@ func (t *trial) dialMQTT(addr string, o mqttOptions) (*mqttConn, error) {
 }
 
 // mqttPair connects a publisher, and a subscriber to its topic. With QoS 1 that has a durable session.
-func (t *trial) mqttPair(addr, topic string, qos byte, got *tally) (publisher *mqttConn, err error) {
+func (t *trial) mqttPair(addr, topic string, qos byte, receive func(string, []byte)) (publisher *mqttConn, err error) {
 	subscriber, err := t.dialMQTT(addr, mqttOptions{id: "sub-" + topic, durable: qos > 0})
 	if err == nil {
-		err = subscriber.subscribe(topic, qos, got.add)
+		err = subscriber.subscribe(topic, qos, receive)
 	}
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (t *trial) mqttQoS0() error {
 		return err
 	}
 	var got tally
-	publisher, err := t.mqttPair(addr, "readings", 0, &got)
+	publisher, err := t.mqttPair(addr, "readings", 0, got.add)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (t *trial) mqttDurablePairs(title string) error {
 	var got tally
 	publishers := make([]*mqttConn, mqttPairs)
 	for i := 0; i < mqttPairs && err == nil; i++ {
-		publishers[i], err = t.mqttPair(addr, "events"+strconv.Itoa(i), 1, &got)
+		publishers[i], err = t.mqttPair(addr, "events"+strconv.Itoa(i), 1, got.add)
 	}
 	if err != nil {
 		return err
@@ -163,7 +163,15 @@ func (t *trial) mqttRetained() error {
 		return err
 	}
 	var got tally
-	return t.timed("MQTT, retained with QoS 0: query all", t.items, func() error { return subscriber.subscribe("a/#", 0, got.add) }, nil, got.count)
+	var began time.Time
+	err = t.timed("MQTT, retained with QoS 0: query all", t.items, func() error {
+		began = time.Now()
+		return subscriber.subscribe("a/#", 0, got.add)
+	}, nil, got.count)
+	if err == nil {
+		t.record("MQTT, retained with QoS 0: first result", metricP50, "ms", got.first.Load().Sub(began).Seconds()*1000)
+	}
+	return err
 }
 
 func (t *trial) mqttIdle() error {

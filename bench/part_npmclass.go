@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"errors"
+	"syscall"
+	"time"
 
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -58,9 +60,20 @@ func (t *trial) npmClassRate() error {
 	if err != nil {
 		return err
 	}
-	return t.timed("NPMCLASS(HIGH): streamed, 1+1", t.items, func() error {
+	return t.stream("NPMCLASS(HIGH): streamed, 1+1", c, func() error { return nil })
+}
+
+// stream times a producer, and a consumer that starts when wait returns.
+func (t *trial) stream(row string, c *qmgrdConn, wait func() error) error {
+	return t.timed(row, t.items, func() error {
 		done := make(chan error, 2)
-		go func() { done <- t.drain(c.peer) }()
+		go func() {
+			err := wait()
+			if err == nil {
+				err = t.drain(c.peer)
+			}
+			done <- err
+		}()
 		go func() { done <- t.fill(c) }()
 		if err := <-done; err != nil {
 			return err
@@ -116,4 +129,34 @@ func (t *trial) npmClassRestart() error {
 		t.recordCost("NPMCLASS(HIGH): fill, stop and start", t.items, t.total)
 	}
 	return err
+}
+
+const stopMessageSize = 32 << 10
+
+// npmClassStop times a stop with a backlog that is already on disk, and the next start.
+func (t *trial) npmClassStop() error {
+	c, err := t.startWithClass()
+	if err != nil {
+		return err
+	}
+	if err := c.putAll("IN", t.items, make([]byte, stopMessageSize), t.peer == withPersistence); err != nil {
+		return err
+	}
+	c.Close()
+	syscall.Sync()
+	began := time.Now()
+	if err := t.stop(&c.peer.proc); err != nil {
+		return err
+	}
+	stopped := time.Now()
+	if _, err := t.runQmgrd(c.peer); err != nil {
+		return err
+	}
+	started := time.Now()
+	if err := t.drain(c.peer); err != nil {
+		return err
+	}
+	t.record("NPMCLASS(HIGH): stop with messages of 32 KiB", metricP50, "ms", stopped.Sub(began).Seconds()*1000)
+	t.record("NPMCLASS(HIGH): start with messages of 32 KiB", metricP50, "ms", started.Sub(stopped).Seconds()*1000)
+	return nil
 }

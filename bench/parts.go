@@ -31,6 +31,8 @@ const (
 	withNormalClass = "qmgrd-nonpersistent"
 	withPersistence = "qmgrd-persistent"
 	withPlainMQTT   = "qmgrd-plain"
+
+	withPunctualConsumer = "qmgrd-punctual"
 )
 
 // withoutSyncs is a NATS stream in files, which are synced every two minutes.
@@ -48,15 +50,20 @@ var parts = []part{
 	{"mqtt-qos0", 1_000_000, (*trial).mqttQoS0, []string{"nats", "mosquitto"}},
 	{"mqtt-qos1", 32_000, (*trial).mqttQoS1, []string{"nats"}},
 	{"mqtt-websockets", 32_000, (*trial).mqttWebSockets, []string{withPlainMQTT}},
-	{"mqtt-retained", 200_000, (*trial).mqttRetained, []string{"mosquitto"}},
+	{"mqtt-retained", 340_000, (*trial).mqttRetained, []string{"mosquitto"}},
 	{"mqtt-idle", 10_000, (*trial).mqttIdle, []string{withoutSyncs, "mosquitto"}},
 	{"npmclass-rate", 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
 	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence, withoutSyncs}},
+	{"npmclass-stop", 32_000, (*trial).npmClassStop, []string{withPersistence}},
+	{jmsPart, 10_000, (*trial).npmClassJMS, []string{withPersistence}},
+	{"late-consumer", 1_700_000, (*trial).lateConsumer, []string{withPunctualConsumer}},
+	{"slow-consumer", 500_000, (*trial).slowConsumers, nil},
+	{"large-backlog", 300, (*trial).largeBacklogs, []string{"nats"}},
 	{"two-hops", 20_000, (*trial).twoHops, []string{viaChannels, "nats", "rabbit-quorum"}},
 	{"two-hops-backlog", 50_000, (*trial).twoHopsBacklog, []string{viaChannels}},
 	{"two-hops-idle", 200, (*trial).twoHopsIdle, []string{viaChannels}},
 	{"hub", 5000, (*trial).hub, []string{"nats", "rabbit-quorum"}},
-	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directAll, directOff}},
+	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directPersistent, directOff}},
 	{"aggregation", 5000, (*trial).aggregation, []string{"camel"}},
 }
 
@@ -66,7 +73,7 @@ func selectParts(names string, peerNames []string) (selected []part, err error) 
 	wanted := strings.Split(names, ",")
 	for _, p := range parts {
 		known = append(known, p.name)
-		if names != "all" && !slices.Contains(wanted, p.name) {
+		if names != "all" && !slices.Contains(wanted, p.name) || names == "all" && p.name == jmsPart && *jmsBuild == "" {
 			continue
 		}
 		p.peers = slices.DeleteFunc(append([]string{"qmgrd"}, p.peers...), func(peer string) bool {
@@ -126,7 +133,15 @@ func (m *matrix) measureParts(names string, peerNames []string) error {
 	if err := errors.Join(err, scaleErr, allAvailable(peersOf(selected))); err != nil {
 		return err
 	}
+	if slices.ContainsFunc(selected, func(p part) bool { return p.name == jmsPart }) {
+		if err := checkJMSBuild(); err != nil {
+			return err
+		}
+	}
 	for _, p := range selected {
+		if *pageFile != "" && len(p.peers) == 1 { // the page has only comparisons
+			continue
+		}
 		err = errors.Join(err, m.measurePart(p, scales))
 	}
 	return err

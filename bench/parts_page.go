@@ -17,7 +17,8 @@ func (r partRow) String() string { return fmt.Sprintf("%s (%d)", r.work, r.items
 
 var partPeerNames = map[string]string{viaChannels: "qmgrd, messages on channels", withNormalClass: "qmgrd, NPMCLASS(NORMAL)",
 	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline",
-	directAll: "qmgrd, direct delivery of all", directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT"}
+	directPersistent: "qmgrd, direct delivery if persistent", directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT",
+	withPunctualConsumer: "qmgrd, punctual consumer"}
 
 // partValue is 0 for what was not measured.
 func (m *matrix) partValue(peer string, row partRow, metric string) float64 {
@@ -56,7 +57,7 @@ func (m *matrix) fastestPeer(row partRow, metric string) (ours, best Result) {
 	for _, r := range m.out.order {
 		switch {
 		case r.Work != row.String() || r.Metric != metric || r.Peer == "earlier":
-		case r.Peer == directAll || r.Peer == directOff: // modes of the feature itself
+		case r.Peer == directPersistent || r.Peer == directOff: // modes of the feature itself
 		case r.Peer == "qmgrd":
 			ours = r
 		case product(r.Peer) == "qmgrd":

@@ -12,12 +12,18 @@ import (
 
 const unlimitedDepth = " MAXDEPTH(999999999)"
 
-// startQmgrd creates and starts a queue manager that has the queue IN, and connects to it.
-func (t *trial) startQmgrd(name string, createFlags ...string) (*qmgrdConn, error) {
+// newQmgrd returns a queue manager that will run the program of the trial's peer.
+func (t *trial) newQmgrd(name string) *qmgrdPeer {
 	p := &qmgrdPeer{addr: freeAddr(), manager: name}
 	if t.peer == "earlier" {
 		p.earlier = *baseline
 	}
+	return p
+}
+
+// startQmgrd creates and starts a queue manager that has the queue IN, and connects to it.
+func (t *trial) startQmgrd(name string, createFlags ...string) (*qmgrdConn, error) {
+	p := t.newQmgrd(name)
 	t.own(&p.proc)
 	if err := runIn(t.dir, "", append([]string{p.program(), "create", name}, createFlags...)...); err != nil {
 		return nil, err

@@ -22,10 +22,14 @@ var headlines = []struct{ section, row, title string }{
 	{"parts", "retained in memory: publish", "Topic tree: retain nonpersistent publications"},
 	{"parts", "aggregation of four replies", "Aggregation of four replies"},
 	{"parts", "two hops", "Distributed publish/subscribe over two hops"},
-	{"parts", "NPMCLASS(HIGH): streamed, 1+1", "NPMCLASS(HIGH): streamed messages"},
+	{"parts", jmsSingleRow, "NPMCLASS(HIGH): single messages of IBM's JMS client with PERSISTENCE(HIGH)"},
+	{"parts", jmsUnitsRow, "The same in transactions of 50"},
 	{"parts", "NPMCLASS(HIGH): stop and start", "NPMCLASS(HIGH): messages kept across a restart"},
 	{"parts", "intra-group queuing", "Intra-group queuing of persistent messages"},
 }
+
+// optionalHeadlines are left out while the page lacks them, as after a run without -jms.
+var optionalHeadlines = []string{jmsSingleRow, jmsUnitsRow}
 
 // updateReadme derives the README's table from the page, so that it includes the sections that this run has not measured.
 // A page other than the project's own leaves the README unchanged.
@@ -61,6 +65,9 @@ func headlineTable(page string) (string, error) {
 	for _, h := range headlines {
 		text := between(page, sectionBegin(h.section), sectionEnd)
 		cells := findRow(text, h.row)
+		if len(cells) == 0 && slices.Contains(optionalHeadlines, h.row) {
+			continue
+		}
 		rate, _, _ := strings.Cut(cells["qmgrd, per second"], " (")
 		peer, ratio := cells["Fastest peer"], cells["Ratio"]
 		if rate == "" || peer == "" || ratio == "" {

@@ -110,7 +110,7 @@ public final class RequestReply {
         return rate + " " + SENT.sumThenReset() + " " + RECEIVED.sumThenReset();
     }
 
-    private static ConnectionFactory factory(String broker, int port, boolean tls) throws JMSException {
+    static ConnectionFactory factory(String broker, int port, boolean tls) throws JMSException {
         if (broker.equals("artemis")) {
             return new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port
                     + (tls ? "?sslEnabled=true&useDefaultSslContext=true&enabledCipherSuites=" + CIPHER : ""));
