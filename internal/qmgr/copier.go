@@ -83,6 +83,7 @@ type copier struct {
 	attempt       *attempt // set while a publication from another queue manager is put
 	waitsForGroup bool     // see ConnectOptions.WaitsForGroup
 	cannotFail    bool     // the unit of work is prepared, or is being written
+	ahead         bool     // the copies go before the other messages of their queue; see pagePriority
 	congested     bool     // the publisher waits for the full queue of a copy; see ConnectOptions.WaitsFor
 }
 
@@ -255,6 +256,9 @@ func (c *copier) put(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, by
 	}
 	if rc := t.admit(fromSubscription, h, len(body), nil); rc != 0 {
 		return copyFailed, rc
+	}
+	if c.ahead {
+		h.Deliver = pagePriority
 	}
 	if by != nil && t.res == nil {
 		if taken := t.q.handOff(by, c.traceSource(p, s), h, body, false); taken {

@@ -97,7 +97,7 @@ type InboxSub struct {
 	Inbox        string
 	Durable      bool
 	CorrelID     mqi.ID // of its copies; an existing subscription keeps its own if this is zero
-	Retained     bool   // the matching retained publications are put on the queue
+	Retained     bool   // the matching retained publications are put on the queue; see inbox_retained.go
 	Held         bool   // the connection has a handle already, and gets no other
 }
 
@@ -138,14 +138,21 @@ func (t *TopicClient) SubscribeInbox(ctx context.Context, sub InboxSub) (hsub Ha
 	if err != nil {
 		return 0, mqi.Wrap("MQSUB", s.object(), mqi.MQRC_CONNECTION_BROKEN, err)
 	}
-	o := objects[0]
-	if o.Def() == nil {
-		err = s.createForInbox(ctx, o, &sub)
-	} else {
-		err = s.renewForInbox(o, &sub)
+	o, walk, send := objects[0], &retainedWalk{}, retainedSender(c.m.subs.sendRetained)
+	if !sub.Durable {
+		send = walk.begin
 	}
-	if err != nil || sub.Held {
+	if o.Def() == nil {
+		err = s.createForInbox(ctx, o, &sub, send)
+	} else {
+		err = s.renewForInbox(o, &sub, send)
+	}
+	if err != nil {
 		return 0, err
+	}
+	t.keepWalk(walk)
+	if sub.Held {
+		return 0, nil
 	}
 	return s.hold(o, o.sub.Load()), nil
 }
@@ -173,7 +180,7 @@ func (t *TopicClient) checkInboxSub(sub *InboxSub) (*subscribing, error) {
 	return s, s.maySubscribe(s.full, s.scheme, auth.Subscribe)
 }
 
-func (s *subscribing) createForInbox(ctx context.Context, o *Object, sub *InboxSub) error {
+func (s *subscribing) createForInbox(ctx context.Context, o *Object, sub *InboxSub, send retainedSender) error {
 	if sub.Held {
 		return s.fail(mqi.MQRC_NO_SUBSCRIPTION)
 	}
@@ -186,7 +193,7 @@ func (s *subscribing) createForInbox(ctx context.Context, o *Object, sub *InboxS
 	}
 	d.Set("DEST", sub.Inbox)
 	d.Set("DESTQMGR", s.m.opt.Name)
-	options := subOptions{topic: s.full, by: s.c, inbox: true, newOnly: !sub.Retained}
+	options := subOptions{topic: s.full, by: s.c, inbox: true, newOnly: !sub.Retained, sendRetained: send}
 	if _, err := s.m.subs.begin(s.change).add(ctx, o, d, options); err != nil {
 		_, rc := mqi.Reason(err)
 		return mqi.Wrap("MQSUB", s.object(), rc, errors.Unwrap(err))
@@ -194,7 +201,7 @@ func (s *subscribing) createForInbox(ctx context.Context, o *Object, sub *InboxS
 	return storeReason("MQSUB", s.object(), s.change.Apply())
 }
 
-func (s *subscribing) renewForInbox(o *Object, sub *InboxSub) error {
+func (s *subscribing) renewForInbox(o *Object, sub *InboxSub, send retainedSender) error {
 	d, entry := o.Def(), o.sub.Load()
 	if extra := d.SubExtra(); !extra.Inbox || extra.Topic != sub.Filter || d.Get("DEST") != sub.Inbox || entry == nil {
 		return s.fail(mqi.MQRC_SUB_ALREADY_EXISTS)
@@ -213,7 +220,7 @@ func (s *subscribing) renewForInbox(o *Object, sub *InboxSub) error {
 	u := &uow{latched: true}
 	s.change.OnEnd(func(error) { u.unlatched() })
 	defer s.m.leftover(u)
-	if _, rc := s.m.subs.sendRetained(u, entry, s.m.subs.retain.Last()); rc != 0 {
+	if _, rc := send(u, entry, s.m.subs.retain.Last()); rc != 0 {
 		return s.fail(rc)
 	}
 	return storeReason("MQSUB", s.object(), s.m.commit(u))

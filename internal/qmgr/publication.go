@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"encoding/binary"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -26,6 +27,8 @@ type publication struct {
 	retained bool // from the store of retained publications
 	lent     bool // body is the caller's again after the call; see kept
 	clears   bool // see TopicMessage.Retain
+
+	number uint64 // among the changes of retained publications, if it was read from their store
 
 	arrival *arrival      // nil if it was published here
 	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
@@ -104,6 +107,9 @@ func (p *publication) copyFor(h *msghead.Head, cfg *subCfg) []byte {
 	}
 	if cfg.inbox && (p.clears || p.opts&mqi.MQPMO_RETAIN != 0) {
 		md.CorrelID[RetainedMark] = 1
+	}
+	if cfg.inbox && p.number != 0 {
+		binary.BigEndian.PutUint64(retainedNumber(&md.CorrelID), p.number)
 	}
 	md.UserIdentifier, md.AccountingToken, md.ApplIdentityData = cfg.user, cfg.account, cfg.applID
 	md.PutApplType, md.PutApplName = mqi.MQAT_QMGR_PUBLISH, mqi.Cut(p.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)

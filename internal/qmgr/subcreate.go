@@ -31,6 +31,8 @@ type subOptions struct {
 	inbox         bool
 	newOnly       bool  // it gets no retained publications
 	by            *Conn // nil unless it comes from MQSUB
+
+	sendRetained retainedSender // nil for Subscriptions.sendRetained
 }
 
 // creation adds subscriptions to one change. If the change is aborted, nothing of them remains.
@@ -89,7 +91,10 @@ func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (
 	if !opt.newOnly && !cfgOf(s).reqOnly && s.Type != pubsub.SubProxy { // see Distributor.ProxiesAdded
 		// A stop does not wait for a command. It would save copies that were stored early, if their queue has become NPMCLASS(HIGH).
 		work.storesLate = work.storesLate || opt.by == nil
-		if _, rc := subs.sendRetained(work, s, upTo); rc != 0 {
+		if opt.sendRetained == nil {
+			opt.sendRetained = subs.sendRetained
+		}
+		if _, rc := opt.sendRetained(work, s, upTo); rc != 0 {
 			return nil, subError(d.Name, rc, ErrRetainedUnsent)
 		}
 	}

@@ -70,20 +70,15 @@ const retainedLevel = 1
 // sendRetained puts the retained publications that fit a subscription on its queue, as part of u. On failure the caller
 // gives u back. Publications with a number above upTo are left out: they reach the subscription by themselves.
 func (subs *Subscriptions) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mqi.RC) {
-	if upTo != math.MaxUint64 {
-		subs.retain.Await(upTo)
-	}
-	if s.Level > retainedLevel {
-		return 0, 0
-	}
-	n = subs.m.sendSystemRetained(u, s)
-	if subs.tree.RetainedCount() == 0 {
+	n, more := subs.beginRetained(u, s, upTo)
+	if !more {
 		return n, 0
 	}
+	copies := subs.copier(u, retainedCopy)
 	search := subs.retain.Search(s.Filter())
 	defer search.Close()
 	for r := search.Next(); r != nil; r = search.Next() {
-		got, rc := subs.putRetained(u, s, r, upTo)
+		got, rc := copies.putRetained(s, r, upTo)
 		if rc == 0 {
 			subs.storeEarly(u)
 			rc = subs.m.spillUnit(u)
@@ -95,26 +90,40 @@ func (subs *Subscriptions) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n i
 	return n, 0
 }
 
+// beginRetained waits for the changes up to upTo, and sends the queue manager's own publications. more says that stored ones may follow.
+func (subs *Subscriptions) beginRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, more bool) {
+	if upTo != math.MaxUint64 {
+		subs.retain.Await(upTo)
+	}
+	if cfgOf(s).inbox {
+		subs.revealing.await()
+	}
+	if s.Level > retainedLevel {
+		return 0, false
+	}
+	return subs.m.sendSystemRetained(u, s), subs.tree.RetainedCount() > 0
+}
+
 // putRetained puts copies of publications that have been read on the queue of a subscription.
-func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, upTo uint64) (n int, rc mqi.RC) {
+func (c *copier) putRetained(s *pubsub.Sub, r *retain.Batch, upTo uint64) (n int, rc mqi.RC) {
 	defer r.Free()
 	if r.Err != nil {
-		subs.m.opt.Log.Error().Err(r.Err).Str("sub", s.Name).Msg("retained publications not readable")
+		c.m.opt.Log.Error().Err(r.Err).Str("sub", s.Name).Msg("retained publications not readable")
 		return 0, mqi.MQRC_RETAINED_MSG_Q_ERROR
 	}
-	u.grow(len(r.At))
-	pub, copies := &publication{}, subs.copier(u, retainedCopy)
+	c.u.grow(len(r.At))
+	pub := &publication{}
 	for i := range r.At {
 		at, msg := &r.At[i], &r.Messages[i]
 		if !msg.Found || retain.Number(at.Ref) > upTo {
 			continue
 		}
-		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true,
-			spare: pub.beside}
+		*pub = publication{m: c.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true,
+			number: retain.Number(at.Ref), spare: pub.beside}
 		if retainedCopy.wants(pub, s, 0) != discard.None {
 			continue
 		}
-		sent, rc := copies.send(s, pub)
+		sent, rc := c.send(s, pub)
 		if n += sent; rc != 0 {
 			return n, rc
 		}

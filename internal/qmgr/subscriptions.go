@@ -25,6 +25,8 @@ type Subscriptions struct {
 	serial atomic.Uint64 // the end of the last SUBID
 	ends   subEnds       // of subscriptions with EXPIRY
 	over   overQueues
+
+	revealing revealing
 }
 
 // Subscriptions returns the owner of the queue manager's subscriptions.

@@ -22,6 +22,8 @@ type TopicClient struct {
 	pmo     mqi.PMO
 	message TopicMessage // that is being published
 
+	walks []*retainedWalk // in the order of their subscriptions
+
 	denials    int
 	lastLogged time.Time // of a denial
 }

@@ -178,6 +178,10 @@ func (u *uow) settle(m *Manager, how unitOutcome) {
 
 // apply changes the retained publications, and then the queues.
 func (u *uow) apply(m *Manager) {
+	if len(u.retained) > 0 && len(u.puts) > 1 {
+		revealed := m.subs.revealing.add()
+		defer revealed()
+	}
 	defer u.reveal(m)
 	m.subs.retain.Committed(u.retained)
 	m.subs.logReceivedClears(u.retained)

@@ -52,6 +52,9 @@ func (d *deliverer) fetch() (more bool, err error) {
 		}
 		d.next = (d.next + 1) % len(d.sources)
 		src := d.sources[d.next]
+		if ready, err := d.mayGet(src); !ready || err != nil {
+			return err == nil, err
+		}
 		body, found, err := src.get()
 		switch {
 		case err == qmgr.ErrHeld:
@@ -62,7 +65,12 @@ func (d *deliverer) fetch() (more bool, err error) {
 			return len(r.done) > 0, nil
 		case err != nil:
 			return false, err
+		case !found && src == d.inbox && d.mq.HasRetained(): // the message has just expired
+			return true, nil
 		case !found:
+			if src == d.inbox {
+				d.order = retainedOrder{}
+			}
 			d.dropStale(src, nil)
 			empty++
 			continue
@@ -85,14 +93,15 @@ func (d *deliverer) deliver(src *source, body []byte) (err error) {
 			return err
 		}
 	}
-	p, wanted := d.packetOf(src, stored, body)
+	key := messageKey{number, src.md.MsgID}
+	p, wanted := d.packetOf(src, key, stored, body)
 	switch {
 	case unit == nil:
 	case wanted && p.QoS == 2 && d.s.lacksReleasedID():
 		d.releaseIDs()
 		return d.mq.WithdrawDetached(unit)
 	case wanted && p.QoS > 0:
-		d.launch(src, &p, messageKey{number, src.md.MsgID}, unit)
+		d.launch(src, &p, key, unit)
 	default:
 		r.done, r.syncFirst = append(r.done, unit), r.syncFirst || wanted
 	}
@@ -109,7 +118,7 @@ func (d *deliverer) deliver(src *source, body []byte) (err error) {
 }
 
 // packetOf converts a message. It reports false if the client is not to get it.
-func (d *deliverer) packetOf(src *source, stored, body []byte) (p packet.Publish, wanted bool) {
+func (d *deliverer) packetOf(src *source, key messageKey, stored, body []byte) (p packet.Publish, wanted bool) {
 	c, md, sub := d.c, &src.md, src.options
 	if src.group == "" {
 		sub = subscriptionOf(&md.CorrelID)
@@ -124,6 +133,8 @@ func (d *deliverer) packetOf(src *source, stored, body []byte) (p packet.Publish
 		p.Expires, p.Expiry = true, uint32(md.Expiry+9)/10
 	}
 	switch {
+	case src == d.inbox && d.outdated(info.topic, md, key):
+		return p, false
 	case info.own && sub.Options.NoLocal():
 		return p, false
 	case !packet.ValidTopic(p.Topic) || p.Size(c.version) > c.maxSize:

@@ -42,6 +42,7 @@ type deliverer struct {
 	memory  membudget.Reservation
 	loading int64 // of memory.loading
 	round   round
+	order   retainedOrder
 	release *idRelease // while no message is sent; see restore.go
 	resumed bool       // the PUBRELs of an earlier connection have been sent again
 	stopped bool
