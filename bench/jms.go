@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-var jmsBuild = flag.String("jms", "../e2e/java/load/target", "with -page or -parts: where Maven has built e2e/java/load; empty leaves JMS out")
+var jmsBuild = flag.String("jms", "../e2e/java/load/target", "with -page or -parts: Maven's build of e2e/java/load; empty leaves JMS out")
 
 var jmsWarmUp = flag.Duration("jms-warm-up", 15*time.Second, "with -page: how long the JVMs run before they are measured")
 

@@ -30,6 +30,7 @@ func (t *trial) largeBacklogs() error {
 			return err
 		}
 	}
-	t.record("p99 beside a backlog of large messages", metricP50, "ms", b.out.order[b.out.at[resultKey(p.Name(), b.now, metricBuildP99)]].Value)
+	p99 := b.out.order[b.out.at[resultKey(p.Name(), b.now, metricBuildP99)]]
+	t.record("p99 beside a backlog of large messages", metricP50, "ms", p99.Value)
 	return nil
 }

@@ -28,7 +28,8 @@ func (t *trial) npmClassJMS() error {
 	if err != nil {
 		return err
 	}
-	j, err := startJVM(t.dir, java("HighPersistence", portOf(c.peer.addr), strconv.FormatBool(t.peer != withPersistence), strconv.Itoa(smallSize)))
+	high := strconv.FormatBool(t.peer != withPersistence)
+	j, err := startJVM(t.dir, java("HighPersistence", portOf(c.peer.addr), high, strconv.Itoa(smallSize)))
 	if err != nil {
 		return err
 	}
