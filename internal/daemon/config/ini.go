@@ -211,7 +211,7 @@ Channels:
 #   Address=
 
 #MQTT:
-#   ; origins of the web pages that may use MQTT over WebSockets, such as https://app.example.com
+#   ; origins of the web pages that may use MQTT over WebSockets, such as https://a.example.com, https://b.example.com
 #   WebSocketOrigins=
 
 #SSL:

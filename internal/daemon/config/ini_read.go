@@ -56,7 +56,9 @@ var (
 )
 
 func (c *Config) read(file string) error {
+	seen := settingLines{}
 	return ReadSettings(file, Comment, func(line textfile.INILine) error {
+		c.warnOfRepeat(file, line, seen)
 		n, stanza, key, val := line.Number, line.Stanza, line.Key, line.Value
 		set, known := iniKeys[strings.ToLower(stanza+"."+key)]
 		switch {
