@@ -128,5 +128,14 @@ func (d *daemon) httpsConfig(host string) (*tls.Config, error) {
 			return nil, err
 		}
 	}
+	d.security.servesHTTPS.Store(true)
+	d.security.logHTTPSCertificate()
 	return d.security.keys.HTTPS(generated), nil
+}
+
+// logHTTPSCertificate logs the fingerprint of the queue manager's own certificate, so that the user of a context can verify it.
+func (s *security) logHTTPSCertificate() {
+	if cert, _, err := s.keys.Identity(""); err == nil && s.servesHTTPS.Load() {
+		s.log.Info().Msgf("HTTPS uses the queue manager's certificate with SHA-256 fingerprint %s", tlsconfig.Fingerprint(&cert))
+	}
 }

@@ -28,6 +28,7 @@ type security struct {
 	keys        *tlsconfig.Keys
 	keysRead    chan struct{} // closed after the first attempt
 	keyCheck    keyCheck
+	servesHTTPS atomic.Bool
 	usersRead   atomic.Pointer[usersReading]
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]
@@ -127,6 +128,7 @@ func (s *security) loadKeys() (warnings []string, err error) {
 		warnings = []string{advice}
 	}
 	if err == nil {
+		s.logHTTPSCertificate()
 		defs := s.definitions(objdef.ClassQmgr, objdef.ClassChannel)
 		for _, f := range append(choiceFindings(s.keys, defs), usageFindings(s.keys, s.qm.QmgrDef(), defs)...) {
 			warnings = append(warnings, f.Text)
