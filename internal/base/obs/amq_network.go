@@ -80,8 +80,9 @@ var networkNotices = map[string]Notice{
 		"Raise MAXINSTC, or look for leaked connections with DISPLAY CHSTATUS."},
 	"AMQ9503": {"The two ends of a channel could not agree on their settings.",
 		"Compare the definitions at both ends."},
-	"AMQ9504": {"A channel received data that does not follow the protocol.",
-		"Check that the partner is a message channel of qmgrd or, on an AMQP or MQTT channel, a client of that protocol."},
+	"AMQ9504": {"A channel received data that does not follow the protocol, or an MQTT channel refused a WebSocket.",
+		"Check that the partner is a message channel of qmgrd or, on an AMQP or MQTT channel, a client of that protocol. " +
+			"If the entry names an origin that you trust, add it to WebSocketOrigins in qm.ini, and restart."},
 	"AMQ9510": {"An AMQP or MQTT client could not use a queue, topic or session, so its request was refused or its connection or link ended.",
 		"Run qmgrd mqrc with the reason code in the entry."},
 	"AMQ9505": {"SEQWRAP differs between the ends of a channel.",

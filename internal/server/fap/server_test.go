@@ -488,6 +488,16 @@ func TestLogged(t *testing.T) {
 	}
 }
 
+func TestLogExplainsAnotherProtocol(t *testing.T) {
+	for _, first := range []string{"GET /mqtt HTTP/1.1\r\n\r\n", "\x10\x0d\x00\x04MQTT\x04\x02\x00\x3c\x00\x01a", "AMQP\x03\x01\x00\x00"} {
+		s := start(t, faptest.New(t, "Q1"), nil, nil)
+		if _, err := s.dial(t).nc.Write([]byte(first)); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the hint", func() bool { return strings.Contains(s.log.String(), "AMQP and HTTP have their own ports") })
+	}
+}
+
 // TestTLS: inside TLS the level is the client's own and its password is readable.
 func TestTLS(t *testing.T) {
 	m := faptest.New(t, "Q1")

@@ -241,8 +241,12 @@ func (k *socket) logEnd(err error) {
 		}
 		ev = ev.Str(obs.FieldAMQ, amq)
 	}
+	hint := ""
+	if bad != nil && bad.Why == wire.BadStrucID && k.peer.Channel == "" {
+		hint = ": the peer is not an MQ client or channel; MQTT (also over WebSockets), AMQP and HTTP have their own ports"
+	}
 	ev.Err(err).Str("channel", k.peer.Channel).Stringer("peer", k.nc.RemoteAddr()).
-		Msgf("channel %q to %s ended", k.peer.Channel, k.nc.RemoteAddr())
+		Msgf("channel %q to %s ended%s", k.peer.Channel, k.nc.RemoteAddr(), hint)
 }
 
 // guarded runs fn so that a panic ends this socket and nothing else.
