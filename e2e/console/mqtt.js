@@ -78,6 +78,7 @@ test('the example shows a retained topic live, also after a restart', async () =
 test('the example shows that a password is wrong', async () => {
   const page = await watch(origin, 'wrong');
   await see(page, '#error', 'Not authorized');
+  await see(page, '#state', 'Refused');
   await page.close();
 });
 

@@ -25,5 +25,9 @@ document.forms[0].addEventListener('submit', event => {
   });
   client.on('message', (_topic, payload) => show('value', payload.toString() || '(no value)'));
   client.on('offline', () => show('state', "Not connected. The queue manager's log has the cause of a refusal."));
-  client.on('error', error => show('error', error.message));
+  client.on('error', error => {
+    show('error', error.message);
+    // An error with a number is a refused login, after which MQTT.js does not try again.
+    if ('code' in error && typeof error.code === 'number') show('state', "Refused. The queue manager's log has the cause.");
+  });
 });
