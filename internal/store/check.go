@@ -132,7 +132,7 @@ func (c *checker) checkKept() error {
 		return err
 	}
 	if there {
-		return c.addErr(keptPath(c.dir), readKept(c.fs, c.dir, c.describe, func(QID, Seq, int64, []byte, []byte) error { return nil }))
+		return c.addErr(keptPath(c.dir), browseKept(c.fs, c.dir, c.describe, func(keptRecord) {}))
 	}
 	nat, _ := c.fs.(vfs.Native)
 	if verifyPages(nat, statePath(c.dir), salvaging, nil) != nil {

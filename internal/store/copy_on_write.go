@@ -45,7 +45,8 @@ func (s *logStore) disableCopyOnWrite() {
 
 // overwrittenFiles lists the files that outlast a start and are overwritten. Earlier segments and big files are only read.
 func (s *logStore) overwrittenFiles() []string {
-	names := []string{s.reserveName(), s.files.durableName(), cleanPath(s.opt.Dir), statePath(s.opt.Dir), keptPath(s.opt.Dir)}
+	names := []string{s.reserveName(), s.files.durableName(), cleanPath(s.opt.Dir), statePath(s.opt.Dir), keptPath(s.opt.Dir),
+		keptSpillPath(s.opt.Dir)}
 	segments, _ := s.files.numbers(s.files.dir, segSuffix) // recovery reports a log that cannot be listed
 	if len(segments) > 0 {
 		names = append(names, s.files.segName(uint32(segments[len(segments)-1])))
@@ -76,7 +77,7 @@ func (s *logStore) replaceWithCopy(name string) error {
 	if err != nil {
 		return err
 	}
-	if name == keptPath(s.opt.Dir) { // it may become the spill file
+	if name == keptPath(s.opt.Dir) || name == keptSpillPath(s.opt.Dir) { // it may become the spill file
 		to = vfs.WithSmallExtents(to)
 	}
 	err = errors.Join(s.copyAndSync(to, from, size), to.Close())

@@ -27,7 +27,9 @@ const (
 	formatPatched           = 7 // as 5, and headers in the log and in state.db may be patches
 	formatReplicatedPatched = 8 // as 6, and headers in state.db may be patches
 
-	formatNewest = formatReplicatedPatched
+	formatKeptSpill = 9 // as 7, and the kept file may refer to messages in kept.spill; a replicated store never has it
+
+	formatNewest = formatKeptSpill
 )
 
 func isReplicatedFormat(n int) bool {

@@ -85,7 +85,7 @@ func appendKeptHead(b []byte, q QID, s Seq, rec Rec) []byte {
 const maxBadKept = 100 // damaged messages that are told one by one
 
 // readKept calls fn for each kept message that is whole, also behind one that is not: what is damaged is in the error. A
-// missing file has none. Head and body are valid only during the call.
+// missing file has none. Head and body are valid only during the call. A record of queue 0 is a spillRef.
 func readKept(fsys vfs.FS, dir string, describe func(messageKey, []byte) string, fn func(q QID, s Seq, off int64, head, body []byte) error) error {
 	name := keptPath(dir)
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
@@ -136,13 +136,16 @@ func readKept(fsys vfs.FS, dir string, describe func(messageKey, []byte) string,
 		off += n
 		q, s := QID(le.Uint32(h[8:])), Seq(le.Uint64(h[12:]))
 		if recordCRC(h[8:], data[:hn], data[hn:]) != le.Uint32(h[4:]) {
+			if ref, ok := parseSpillRef(data[:hn]); ok && q == 0 {
+				q = ref.q
+			}
 			if len(bad) < maxBadKept {
 				bad = append(bad, affecting(corrupt(name, where(), "checksum does not match"), describe(messageKey{q, s}, data[:hn])))
 			}
 			count++
 			continue
 		}
-		if q == 0 {
+		if q == 0 && n == 0 {
 			if uint64(s) != count || off != size {
 				bad = append(bad, corrupt(name, where(), fmt.Sprintf("the end record says %d messages, there are %d", s, count)))
 			}

@@ -7,17 +7,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // takeKept restores the messages that the last stop saved. It is the last step of a start, so a start that fails leaves them saved.
-// It needs no space: a kept file that is too large for memory becomes the spill file. Damaged messages are reported and dropped,
-// because nonpersistent messages must not keep a queue manager down.
+// It needs no space: kept.spill, or a kept file that is too large for memory, becomes the spill file. Damaged messages are reported
+// and dropped, because nonpersistent messages must not keep a queue manager down.
 func (s *logStore) takeKept() error {
 	fsys, name := s.opt.FS, keptPath(s.opt.Dir)
 	if s.opt.ReadOnly {
-		return s.loadKept(true)
+		return browseKept(fsys, s.opt.Dir, s.state.describe, s.vol.loadToMemory)
 	}
 	said, err := s.state.keptSaid()
 	if err != nil {
@@ -39,63 +40,163 @@ func (s *logStore) takeKept() error {
 	if err != nil {
 		return err
 	}
-	if err := s.loadKept(info.Size() <= s.vol.limit/4); errors.Is(err, ErrCorrupt) {
-		n, _ := s.vol.stats()
-		s.notice(WideDamage,
-			fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
-	} else if err != nil {
+	inPlace, err := s.spill.useKeptSpill()
+	if err != nil {
 		return err
 	}
-	if err := s.spill.adopt(name, info.Size()); err != nil {
+	load := s.vol.loadAsExtent
+	if inPlace {
+		load = (&inPlaceLoader{vol: s.vol}).load
+	} else if info.Size() <= s.vol.limit/4 {
+		load = s.vol.loadToMemory
+	}
+	if err := s.loadKept(load); err != nil {
+		return err
+	}
+	if inPlace {
+		err = s.spill.adoptKeptSpill()
+	} else {
+		err = s.spill.adoptKept(info.Size())
+	}
+	if err != nil {
 		return fmt.Errorf("store: consume the saved messages: %w", err)
 	}
 	return nil
 }
 
-// loadKept adds the saved messages to memory, or else as extents of the kept file.
-func (s *logStore) loadKept(toMemory bool) error {
-	v := s.vol
-	return readKept(s.opt.FS, s.opt.Dir, s.state.describe, func(q QID, seq Seq, off int64, head, body []byte) error {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		var r stagedPut
-		if toMemory {
-			rec := Rec{Head: head, Body: body}.clone()
-			r.vrec = vrec{rec.Head, rec.Body}
-			v.mem += r.size()
-		} else {
-			r = stagedPut{spilled: true, at: extent{off, uint32(len(head)), uint32(len(body)),
-				crc32.Checksum(head, castagnoli), crc32.Checksum(body, castagnoli)}}
-			v.spill.live++
-			v.spill.used += r.at.size()
-			v.spill.adopted = off + r.at.size() + keptHeaderLen
-		}
-		v.insert(q, seq, &r)
-		return nil
+// loadKept passes the intact messages to load, and reports the others.
+func (s *logStore) loadKept(load func(keptRecord)) error {
+	step := s.opt.Progress.begin("verifying the saved nonpersistent messages", countsMessages)
+	defer step.end()
+	in := &keptReader{fs: s.opt.FS, dir: s.opt.Dir, describe: s.state.describe, spilled: s.spill.f}
+	err := in.each(func(r keptRecord) {
+		step.add(1)
+		load(r)
 	})
+	if !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	n, _ := s.vol.stats()
+	s.notice(WideDamage,
+		fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
+	return nil
 }
 
-// adopt durably takes the kept file's name away, and makes it the spill file if an extent refers to it.
-func (s *spill) adopt(kept string, size int64) error {
-	f, err := s.fs.OpenFile(kept, os.O_RDWR, 0)
+func (v *volatile) loadToMemory(r keptRecord) {
+	rec := Rec{Head: r.head, Body: r.body}.clone()
+	put := stagedPut{vrec: vrec{rec.Head, rec.Body}}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.mem += put.size()
+	v.insert(r.q, r.s, &put)
+}
+
+// loadAsExtent leaves a message in the kept file.
+func (v *volatile) loadAsExtent(r keptRecord) {
+	at := extent{r.off, uint32(len(r.head)), uint32(len(r.body)), crc32.Checksum(r.head, castagnoli), crc32.Checksum(r.body, castagnoli)}
+	v.loadSpilled(r, spillRef{at: at, adopted: true})
+}
+
+// loadSpilled adds a message that is in the future spill file. They come in the order of their offsets.
+func (v *volatile) loadSpilled(r keptRecord, ref spillRef) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	s := v.spill
+	s.live++
+	s.used += ref.at.size()
+	if ref.adopted {
+		s.adopted = ref.occupies().end() + keptHeaderLen
+	}
+	s.end = max(s.end, s.adopted, ref.occupies().end())
+	v.insert(r.q, r.s, &stagedPut{at: ref.at, spilled: true})
+	if ref.newHead {
+		v.holdHead(v.queues[r.q], r.s, slices.Clone(r.head))
+	}
+}
+
+// inPlaceLoader restores the messages of a stop that has left kept.spill. Nothing else uses the store yet.
+type inPlaceLoader struct {
+	vol  *volatile
+	next int64 // the end of the last message in kept.spill
+}
+
+func (l *inPlaceLoader) load(r keptRecord) {
+	v, s := l.vol, l.vol.spill
+	if r.ref.q != 0 {
+		occupied := r.ref.occupies()
+		if gap := (byteRange{l.next, occupied.off - l.next}); gap.size > 0 { // trimSpill returns it when the disk is nearly full
+			s.consumed, s.freed = append(s.consumed, gap), s.freed+gap.size
+		}
+		l.next = occupied.end()
+		v.loadSpilled(r, r.ref)
+		return
+	}
+	if v.mem+(vrec{r.head, r.body}).size() > v.limit { // it has been lowered
+		at := extent{off: s.end, head: uint32(len(r.head)), body: uint32(len(r.body))}
+		err := at.fill(s.f, r.head, r.body) // no reference reaches this far, so the start can still be repeated
+		if err == nil {
+			v.loadSpilled(r, spillRef{at: at})
+			return
+		}
+	}
+	v.loadToMemory(r)
+}
+
+// useKeptSpill opens kept.spill as the spill file, if it exists. The file keeps its name until adoptKeptSpill, so close leaves it alone.
+func (s *spill) useKeptSpill() (found bool, err error) {
+	f, err := openKeptSpill(s.fs, s.dir, os.O_RDWR)
+	if f == nil {
+		return false, err
+	}
+	s.f, s.name, s.files = vfs.WithSmallExtents(f), filepath.Join(s.dir, spillName), 1
+	size, err := f.Size()
+	s.end = pageEnd(size)
+	return true, err
+}
+
+// adoptKeptSpill ends the restoration from kept.spill.
+func (s *spill) adoptKeptSpill() error {
+	if err := s.consumeKept(); err != nil {
+		return err
+	}
+	if s.fs.Rename(keptSpillPath(s.dir), s.name) != nil { // the next stop cannot rename the file either, and so copies
+		_ = errors.Join(s.fs.Remove(s.name), s.fs.Remove(keptSpillPath(s.dir))) // otherwise the next start removes them
+	}
+	s.live++
+	s.release() // frees the file if it has no message
+	return nil
+}
+
+// adoptKept ends the restoration from the kept file, which becomes the spill file if an extent refers to it.
+func (s *spill) adoptKept(size int64) error {
+	f, err := s.fs.OpenFile(keptPath(s.dir), os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	f = vfs.WithSmallExtents(f)
-	s.name = filepath.Join(s.dir, spillName)
-	if err = s.fs.Rename(kept, s.name); isFull(err) { // a directory on a full XFS volume may have no space for another name
-		err = s.fs.Remove(kept)
-	}
-	if err != nil {
+	f, s.name = vfs.WithSmallExtents(f), filepath.Join(s.dir, spillName)
+	if err := s.consumeKept(); err != nil {
 		return errors.Join(err, f.Close())
-	}
-	if err := s.fs.SyncDir(s.dir); err != nil {
-		return errors.Join(err, f.Close(), s.fs.Rename(s.name, kept), s.fs.SyncDir(s.dir))
 	}
 	if s.live == 0 {
 		_ = errors.Join(f.Close(), s.fs.Remove(s.name)) // otherwise the first spilled message truncates it
 		return nil
 	}
 	s.f, s.files, s.end = f, 1, pageEnd(size)
+	return nil
+}
+
+// consumeKept durably gives the kept file the name of the spill file. From then on no crash can bring its messages back.
+func (s *spill) consumeKept() error {
+	kept := keptPath(s.dir)
+	err := s.fs.Rename(kept, s.name)
+	if isFull(err) { // a directory on a full XFS volume may have no space for another name
+		err = s.fs.Remove(kept)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.fs.SyncDir(s.dir); err != nil {
+		return errors.Join(err, s.fs.Rename(s.name, kept), s.fs.SyncDir(s.dir))
+	}
 	return nil
 }

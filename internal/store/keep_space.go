@@ -110,13 +110,13 @@ func (v *volatile) count(m *vqueue, size volatileSize, sign int64) {
 	}
 }
 
-// stopCost is the space that saving some messages takes. Those in the spill file are moved, so they need only a record header.
+// stopCost is the space that saving some messages takes. Those in the spill file are moved or stay, so they need only a reference.
 // A replicated store copies them all to the state file, and the next active instance from there to its spill file.
 func (v *volatile) stopCost(s volatileSize) int64 {
 	if v.replicated {
 		return inStateFile(s.messages, s.inMemory+s.spilled) * 3 / 2
 	}
-	return s.messages*keptHeaderLen + s.inMemory
+	return s.messages*(keptHeaderLen+spillRefLen) + s.inMemory
 }
 
 // measure returns the part of a measurement that concerns nonpersistent messages.

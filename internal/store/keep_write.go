@@ -10,8 +10,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
-// Writing the kept file. Spilled messages move from the end of the spill file, which shrinks as the kept file grows. A message that
-// cannot be read or written is lost alone.
+// Writing the kept file. Spilled messages that do not stay in place move from the end of the spill file, which shrinks as the kept
+// file grows. A message that cannot be read or written is lost alone.
 
 // keptStep is how many bytes of messages are written at a time.
 const keptStep = 256 << 10
@@ -44,8 +44,8 @@ func (s *logStore) keepMessages(keep func(QID) bool, freeSpace func()) error {
 	}
 	s.vol.dropAllBut(queues)
 	w := &keptWriter{vol: s.vol, freeSpace: freeSpace, message: make([]byte, copyBuffer), lost: map[QID]bool{}}
-	if err := w.writeFile(s.opt.FS, s.opt.Dir); err != nil {
-		_ = s.opt.FS.Remove(newKeptPath(s.opt.Dir)) // a start removes it too
+	if err := w.writeFile(s.opt.FS, s.opt.Dir, s.keepSpillFile); err != nil {
+		_ = errors.Join(s.opt.FS.Remove(newKeptPath(s.opt.Dir)), removeUnusedKeptSpill(s.opt.FS, s.opt.Dir)) // a start removes them too
 		return &KeepError{queues, err}
 	}
 	err := s.state.sayKept(w.count)
@@ -115,7 +115,7 @@ type keptWriter struct {
 	cause error // of the first loss
 }
 
-func (w *keptWriter) writeFile(fsys vfs.FS, dir string) error {
+func (w *keptWriter) writeFile(fsys vfs.FS, dir string, keepSpillFile func([]keptMessage, vfs.File) bool) error {
 	inMemory, spilled, spillFile := w.vol.toSave()
 	err := w.withSpace(func() (err error) {
 		w.f, err = fsys.OpenFile(newKeptPath(dir), os.O_RDWR|os.O_CREATE, 0o600)
@@ -126,7 +126,12 @@ func (w *keptWriter) writeFile(fsys vfs.FS, dir string) error {
 	}
 	w.f = vfs.WithSmallExtents(w.f) // it may become the next spill file
 	if err = w.write(0, []byte(keptMagic)); err == nil {
-		w.moveSpilled(spilled, spillFile)
+		inPlace := keepSpillFile(spilled, spillFile)
+		if inPlace {
+			w.addReferences(spilled)
+		} else {
+			w.moveSpilled(spilled, spillFile)
+		}
 		w.add(inMemory, func() {})
 		err = cmp.Or(w.write(0), w.f.Truncate(w.off+keptHeaderLen), w.f.Sync())
 	}
@@ -169,14 +174,19 @@ func (w *keptWriter) add(messages []keptMessage, allRead func()) {
 		case len(rec.Body) > copyBuffer:
 			w.noteLoss(w.write(1, appendKeptHead(nil, m.q, m.s, rec), rec.Body), m.q)
 		default:
-			w.buf = append(appendKeptHead(w.buf, m.q, m.s, rec), rec.Body...)
-			w.buffered = append(w.buffered, m.q)
-		}
-		if len(w.buf) >= copyBuffer {
-			w.flush()
+			w.buffer(m.q, m.q, m.s, rec)
 		}
 	}
 	w.flush()
+}
+
+// buffer adds a record for a message of a queue. The record has the queue number recorded.
+func (w *keptWriter) buffer(queue, recorded QID, s Seq, rec Rec) {
+	w.buf = append(appendKeptHead(w.buf, recorded, s, rec), rec.Body...)
+	w.buffered = append(w.buffered, queue)
+	if len(w.buf) >= copyBuffer {
+		w.flush()
+	}
 }
 
 func (w *keptWriter) flush() {

@@ -43,6 +43,7 @@ func finishInstall(fsys vfs.FS, dir string) error {
 		func() error { return emptyDir(fsys, filepath.Join(dir, "big"), fsys.Remove) },
 		func() error { return removeIfPresent(fsys, cleanPath(dir)) },
 		func() error { return removeIfPresent(fsys, keptPath(dir)) },
+		func() error { return removeIfPresent(fsys, keptSpillPath(dir)) },
 		func() error { return fsys.SyncDir(dir) },
 		func() error { return writeFormat(fsys, dir, format) },
 		func() error { return fsys.Rename(readyPath(dir), statePath(dir)) },
@@ -124,7 +125,7 @@ func SetAside(fsys vfs.FS, dir string) error {
 		return fsys.SyncDir(filepath.Dir(to))
 	}
 	err := errors.Join(move(readyPath(dir)), move(statePath(dir)), move(cleanPath(dir)), move(keptPath(dir)), move(formatPath(dir)),
-		emptyDir(fsys, filepath.Join(dir, "log"), move), emptyDir(fsys, filepath.Join(dir, "big"), move))
+		move(keptSpillPath(dir)), emptyDir(fsys, filepath.Join(dir, "log"), move), emptyDir(fsys, filepath.Join(dir, "big"), move))
 	if there, _ := exists(fsys, filepath.Dir(formatPath(dir))); there && err == nil {
 		err = fsys.SyncDir(filepath.Dir(formatPath(dir)))
 	}

@@ -53,7 +53,7 @@ func SnapshotClosed(dir string) (*Snapshot, error) {
 	for _, n := range segments {
 		err = errors.Join(err, s.add(log.segName(uint32(n)), math.MaxInt64))
 	}
-	for _, optional := range []string{keptPath(dir), log.durableName()} {
+	for _, optional := range []string{keptPath(dir), keptSpillPath(dir), log.durableName()} {
 		if failure := s.add(optional, math.MaxInt64); !errors.Is(failure, fs.ErrNotExist) {
 			err = errors.Join(err, failure)
 		}

@@ -12,8 +12,8 @@ import (
 // Range is a part of a file.
 type Range struct{ Offset, Length int64 }
 
-// OmitUnused leaves out of Files the free pages of the state file, and whatever precedes the log and is not a queued message's body.
-// The store must be intact: only undamaged references tell what is in use.
+// OmitUnused leaves out of Files the free pages of the state file, whatever precedes the log and is not a queued message's body, and
+// the free parts of kept.spill. The store must be intact: only undamaged references tell what is in use.
 func (s *Snapshot) OmitUnused() error {
 	if s.state != nil {
 		err := s.omitUnused(s.state)
@@ -61,6 +61,14 @@ func (s *Snapshot) omitUnused(st *state) error {
 		used := st.pins.usedPages(fileID{seg: no})
 		if no == start.seg {
 			used = mergeRanges(append(used, byteRange{0, filePage}, byteRange{pageStart(start.off), f.Size}))
+		}
+		obsolete[f.Name] = len(used) == 0
+		f.omit(gapsBetween(used, f.Size))
+	}
+	if f := files[keptSpillPath(s.dir)]; f != nil {
+		used, err := keptSpillRanges(st)
+		if err != nil {
+			return err
 		}
 		obsolete[f.Name] = len(used) == 0
 		f.omit(gapsBetween(used, f.Size))

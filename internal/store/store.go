@@ -160,7 +160,8 @@ type Options struct {
 	JoinDelay time.Duration
 	// CopyBodies makes checkpoints copy all bodies to the state file, instead of pinning their files. It is for tests.
 	CopyBodies bool
-	// SpillAll sends every nonpersistent message to the spill file, and buffers its writes from the start. It is for tests.
+	// SpillAll sends every nonpersistent message to the spill file, buffers its writes from the start, and lets a stop leave
+	// a small backlog there. It is for tests.
 	SpillAll bool
 	// Notice receives what an operator should know, such as an unfinished write at the end of the log; it may be nil.
 	Notice func(Notice)

@@ -49,7 +49,7 @@ func whileReadable(dataDir, qm string, read func(dir string) error) error {
 }
 
 func openReadOnly(dir string) (store.Store, error) {
-	if info, err := os.Stat(filepath.Join(dir, "kept")); err == nil && info.Size() > membudget.Limit()/4 {
+	if store.KeptBytes(dir) > membudget.Limit()/4 {
 		return nil, errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
 	}
 	return store.Open(store.Options{Dir: dir, ReadOnly: true})
