@@ -96,10 +96,11 @@ func TestRestart(t *testing.T) {
 		r.want("O.UNK", "<High/>")
 	})
 	scenario(t, "NPMCLASS(HIGH) warns where it has no effect", func(r *rig) {
-		for _, object := range []string{"QLOCAL(SYSTEM.RETAINED.PUB.QUEUE)", "QLOCAL(SYSTEM.DURABLE.SUBSCRIBER.QUEUE)", "QMODEL(SYSTEM.DEFAULT.MODEL.QUEUE)"} {
+		for _, object := range []string{"QLOCAL(SYSTEM.DURABLE.SUBSCRIBER.QUEUE)", "QMODEL(SYSTEM.DEFAULT.MODEL.QUEUE)"} {
 			r.mqsc("ALTER "+object+" NPMCLASS(HIGH)", "AMQ7497W")
 		}
 		out := r.mqsc("ALTER QMODEL(SYSTEM.DEFAULT.MODEL.QUEUE) DEFTYPE(PERMDYN) NPMCLASS(HIGH); ALTER QLOCAL(BO) NPMCLASS(HIGH)")
+		out += r.mqsc("ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) NPMCLASS(HIGH)")
 		r.equal("warns", strings.Contains(out, "AMQ7497W"), false)
 	})
 	scenario(t, "any of many open aggregations completes", func(r *rig) {

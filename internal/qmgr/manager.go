@@ -192,6 +192,7 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
 	}
+	m.subs.restoreRetained()
 	return nil
 }
 
@@ -278,6 +279,8 @@ func (m *Manager) logLost(err error) {
 		name := ""
 		if o := m.catalog.ByQueueID(id); o != nil {
 			name = o.Name
+		} else if id == store.StashQID {
+			name = RetainedQueue
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
 			Msgf("some or all of the nonpersistent messages on queue %s, which has NPMCLASS(HIGH), could not be saved at shutdown of the "+
@@ -310,11 +313,10 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	m.cancel()
 	recordStopLosses(m, mode)
-	err := m.opt.Store.Close(mode, m.keepNonpersistent)
+	err := closeStore(m, mode)
 	m.catalog.Close()
 	invariants.Blocking("waiting for the goroutines of a queue manager")
 	m.wg.Wait()
-	m.logLost(err)
 	m.discards.Close()
 	m.state.Store(stateStopped)
 	return err

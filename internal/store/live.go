@@ -23,7 +23,7 @@ func (s *logStore) walkLive(src *liveView, fn func(Live) error) error {
 	if err != nil {
 		return err
 	}
-	qs = append(qs, s.vol.qids()...)
+	qs = append(qs, slices.DeleteFunc(s.vol.qids(), func(q QID) bool { return q == StashQID })...)
 	qs = append(qs, s.delta.qids()...)
 	slices.Sort(qs)
 	defer s.state.forget()

@@ -78,6 +78,9 @@ func (s *state) queueName(q QID) string {
 
 // describe names a message. head may be nil or damaged.
 func (s *state) describe(m messageKey, head []byte) string {
+	if m.q == StashQID {
+		return "some nonpersistent retained publications"
+	}
 	if s.naming.namer != nil {
 		if id := s.naming.namer.Message(head); id != "" {
 			return fmt.Sprintf("the message on queue %s with %s", s.queueName(m.q), id)

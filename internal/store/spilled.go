@@ -31,29 +31,35 @@ func (s *logStore) Spill(value []byte) (*Spilled, error) { return s.spillFor(nil
 
 // spillFor is Spill with the disk space of a unit of work's class. t may be nil.
 func (s *logStore) spillFor(t *Tx, value []byte) (*Spilled, error) {
-	if err := s.refuse(); err != nil {
+	r, err := s.spillWithSpace(t, false, nil, value)
+	if err != nil {
 		return nil, err
 	}
-	v := s.vol
+	v, at := s.vol, r.at
+	release := func(at extent) { v.discard([]stagedPut{{at: at, spilled: true}}) }
+	spilled := &Spilled{vol: v, at: at}
+	spilled.cleanup = runtime.AddCleanup(spilled, release, at)
+	return spilled, nil
+}
+
+// spillWithSpace is spillAndUnlock, and frees what it can if the disk is full.
+func (s *logStore) spillWithSpace(t *Tx, kept bool, head, body []byte) (stagedPut, error) {
+	if err := s.refuse(); err != nil {
+		return stagedPut{}, err
+	}
 	spill := func() (stagedPut, error) {
-		v.mu.Lock()
-		return v.spillAndUnlock(t, false, nil, value)
+		s.vol.mu.Lock()
+		return s.vol.spillAndUnlock(t, kept, head, body)
 	}
 	r, err := spill()
-	if s.mayRelieve(err) && s.disk.estimate().Releasable() > 0 && s.relieveFor(cmp.Or(t, &Tx{})) { // that may save the retained log
+	// Relief may save the retained log. A stop cannot wait for the background to free space.
+	if s.mayRelieve(err) && (kept || s.disk.estimate().Releasable() > 0) && s.relieveFor(cmp.Or(t, &Tx{})) {
 		r, err = spill()
 	}
 	if s.freeRetainedFor(err) {
 		r, err = spill()
 	}
-	if err != nil {
-		return nil, err
-	}
-	at := r.at
-	release := func(at extent) { v.discard([]stagedPut{{at: at, spilled: true}}) }
-	spilled := &Spilled{vol: v, at: at}
-	spilled.cleanup = runtime.AddCleanup(spilled, release, at)
-	return spilled, nil
+	return r, err
 }
 
 // Len returns the length of the value.

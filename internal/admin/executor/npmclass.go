@@ -14,8 +14,6 @@ func ruleNPMClass(x *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	switch {
 	case x.c.Peek("NPMCLASS") != "HIGH":
 		return nil
-	case d.Name == qmgr.RetainedQueue:
-		why = "only persistent retained publications survive a restart"
 	case d.Name == qmgr.DurableStore:
 		why = "publications wait on the queues of their subscriptions"
 	case d.Get("DEFTYPE") == "TEMPDYN":

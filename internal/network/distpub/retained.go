@@ -57,11 +57,16 @@ func (e *Engine) setLevel(peer pubsub.Peer, level int) {
 	}
 }
 
-// replayLosses sends the records of the publications that have not survived the last stop. Their copies may have been lost too.
+// replayLosses sends the records of the publications that have not survived the last stop, and the nonpersistent publications that
+// have. The copies of both may have been lost.
 func (e *Engine) replayLosses() {
-	if first := e.m.Subscriptions().Retained().FirstLost(); first > 0 {
-		for _, peer := range e.view.Load().Peers {
+	retained := e.m.Subscriptions().Retained()
+	for _, peer := range e.view.Load().Peers {
+		if first := retained.FirstLost(); first > 0 {
 			e.replays.Add(replay.Job{Peer: peer, After: first - 1, Repair: true, Removed: true})
+		}
+		if first := retained.FirstRestored(); first > 0 {
+			e.replays.Add(replay.Job{Peer: peer, After: first - 1, Repair: true, Nonpersistent: true})
 		}
 	}
 }

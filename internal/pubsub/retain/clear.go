@@ -26,7 +26,7 @@ func (s *Store) ClearMany(f *pubsub.Filter, topic string) error {
 	defer func() { s.endClear(c, durable) }() // also after a panic, so that subscribers do not wait for it
 	err := s.write(len(f.String())+maxKeySize(topic)+64, func(tx *store.Tx) {
 		s.last++
-		c.upTo = s.last
+		c.upTo, s.save.outdated = s.last, s.save.begun
 		tx.Set(table, c.key(), append([]byte{clearVersion}, f.String()...))
 		tx.Unset(table, Key(topic))
 		s.clearing = append(s.clearing, c)

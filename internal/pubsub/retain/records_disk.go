@@ -90,7 +90,7 @@ func (s *Store) noteLost(ref pubsub.RetainedRef) {
 	}
 }
 
-// FirstLost returns the lowest number of a publication that has ended with the last stop or expired since, or 0.
+// FirstLost returns the lowest number of a publication that may have ended with the last stop or expired since, or 0.
 func (s *Store) FirstLost() uint64 { return s.firstLost }
 
 // loadVersion sets the record of a stored publication that needs a separate one.

@@ -1,6 +1,6 @@
 // Package retain stores retained publications. Persistent ones are entries of store.TableRetained and change with the
-// unit of work that publishes them. Nonpersistent ones stay in memory. The topic tree has a reference to each: its
-// number, with a lowest bit that is set if the publication is persistent.
+// unit of work that publishes them. Nonpersistent ones stay in memory, and a stop may Save them. The topic tree has a reference to
+// each: its number, with a lowest bit that is set if the publication is persistent.
 //
 // Several units of work may change one topic at once, and the store and the tree must end with the same publication.
 // So changes are numbered in the order of submission and applied in that order. A change that overtakes an earlier
@@ -60,12 +60,13 @@ type Store struct {
 	name   string        // of the queue manager
 	serial func() uint64 // of the newest subscription
 
-	firstLost    uint64   // set by Load
-	unconverted  []string // set by Load, for ConvertTopics
-	keepsRecords atomic.Bool
-	saving       invariants.Turn // orders the saves of records, and guards the next two fields
-	recordsOpen  bool
-	savedState   string
+	firstLost     uint64   // set by Load
+	firstRestored uint64   // set by Restore
+	unconverted   []string // set by Load, for ConvertTopics
+	keepsRecords  atomic.Bool
+	saving        invariants.Turn // orders the saves of records, and guards the next two fields
+	recordsOpen   bool
+	savedState    string
 
 	subscriptions atomic.Uint64 // changes under mu
 	resets        atomic.Uint64 // changes under mu
@@ -81,7 +82,8 @@ type Store struct {
 	clearing []*bulkClear         // submitted but not applied
 	cleared  []*bulkClear         // applied, with entries left in the store
 	failures uint64               // units of work that the store refused
-	lastBy   string               // saves describe an allocation
+	save     stopState
+	lastBy   string // saves describe an allocation
 }
 
 // New returns a store that is empty until Load is called.
@@ -169,6 +171,9 @@ func (c *Change) stored() bool { return c.Head != nil && c.Persistent }
 func (c *Change) onlyRecord() bool { return c.Head == nil && c.Record != nil }
 
 func (s *Store) number(c *Change) {
+	if s.save.begun {
+		s.noteChangeAfterSave(c.Topic)
+	}
 	s.last++
 	c.ref = pubsub.RetainedRef(s.last << 1)
 }

@@ -1,0 +1,69 @@
+package qmgr
+
+import (
+	"errors"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH).
+
+var errRetainedDuringStop = errors.New("a retained publication was replaced or cleared while they were being saved")
+
+// closeStore saves or discards the nonpersistent retained publications, and closes the store.
+func closeStore(m *Manager, mode store.StopMode) error {
+	retained := m.subs.retain
+	stash, canSave := m.opt.Store.(store.Stasher)
+	o := m.Lookup(ClassQueue, RetainedQueue)
+	var lost error
+	saves := canSave && mode != store.Preempt && o != nil && o.Queue != nil && o.Queue.savesNonpersistent()
+	if saves {
+		lost = retained.Save(stash)
+	} else {
+		m.Discarded(discard.Event{Reason: discard.Stopped, Count: retained.Nonpersistent(), Object: RetainedQueue,
+			Detail: "nonpersistent retained publications"})
+	}
+	err := m.opt.Store.Close(mode, func(id store.QID) bool {
+		if id != store.StashQID {
+			return m.keepNonpersistent(id)
+		}
+		outdated := retained.SaveOutdated() // the store has ended its commits by now
+		if outdated {
+			lost = errRetainedDuringStop
+		}
+		return saves && !outdated
+	})
+	m.logLost(err)
+	if lost == nil {
+		return err
+	}
+	lost = &store.KeepError{Queues: []store.QID{store.StashQID}, Err: lost}
+	m.logLost(lost)
+	return errors.Join(err, lost)
+}
+
+// restoreRetained is the last step of loading, so that a start that fails leaves the publications saved. It must not prevent a start.
+func (subs *Subscriptions) restoreRetained() {
+	m := subs.m
+	stash, ok := m.opt.Store.(store.Stasher)
+	if !ok {
+		return
+	}
+	err := subs.retain.Restore(stash, m.opt.Clock.Now(), func(c *retain.Change) error {
+		if rc := m.spillRetained(c); rc != 0 {
+			return mqi.E("restore", RetainedQueue, rc)
+		}
+		return nil
+	})
+	if err != nil {
+		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(err).Str("queue", RetainedQueue).
+			Msg("some or all of the nonpersistent retained publications that the last shutdown saved cannot be restored, and are lost")
+	}
+	if o := m.Lookup(ClassQueue, RetainedQueue); o != nil && o.Queue != nil && subs.retain.FirstRestored() > 0 {
+		o.Queue.restored = true
+	}
+}

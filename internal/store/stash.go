@@ -1,0 +1,57 @@
+package store
+
+import (
+	"math"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+)
+
+// StashQID is the queue number of stashed records. Live leaves them out. Releases up to 0.8.0 drop them, as they would the messages
+// of a deleted queue.
+const StashQID QID = math.MaxUint32
+
+// unstashTrim is how many bytes Unstash reads before it returns their disk space, which the caller may need to spill bodies again.
+const unstashTrim = 16 << 20
+
+// Stasher is a store that can take nonpersistent retained publications across a clean stop. It treats their records as nonpersistent
+// messages of the queue StashQID, so Close saves them if its keep says so, and no crash can bring them back.
+type Stasher interface {
+	// Stash writes a record to the spill file. It has the disk space of a put to an NPMCLASS(HIGH) queue, and must not run concurrently.
+	Stash(head, body []byte) error
+	// Unstash removes the records one by one. It passes each to fn, which owns its slices, or else the reason why it cannot be read.
+	Unstash(fn func(Rec, error))
+}
+
+// Stash implements Stasher.
+func (s *logStore) Stash(head, body []byte) error {
+	s.WillKeep(StashQID, true)
+	put, err := s.spillWithSpace(nil, true, head, body)
+	if err != nil {
+		return err
+	}
+	v := s.vol
+	defer v.settle([]stagedPut{put})
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.stashed++
+	v.insert(StashQID, v.stashed, &put)
+	return nil
+}
+
+// Unstash implements Stasher.
+func (s *logStore) Unstash(fn func(Rec, error)) {
+	v, freed := s.vol, int64(0)
+	for _, seq := range v.seqs(StashQID) {
+		size := v.messageSize(StashQID, seq)
+		membudget.CollectFor(size)
+		rec, _, err := v.read(StashQID, seq)
+		v.mu.Lock()
+		v.remove(StashQID, seq)
+		v.mu.Unlock()
+		if freed += size; freed >= unstashTrim {
+			v.trimSpill()
+			freed = 0
+		}
+		fn(rec, err)
+	}
+}
