@@ -365,7 +365,8 @@ func TestFailedCallAtEachStepOfSavingRetainedPublications(t *testing.T) {
 					if err != nil {
 						wantRC(t, r.tryStart(), 0)
 					}
-					r.checkRestored(saved)
+					_, lostInStart := errors.AsType[*store.KeepError](err)
+					r.checkRestored(saved && !lostInStart)
 				})
 			}
 		}

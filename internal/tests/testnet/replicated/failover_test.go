@@ -347,6 +347,25 @@ func (r *rig) wantHighKept(procedure func()) {
 	}
 }
 
+func TestSwitchoverKeepsNonpersistentRetainedPublicationsOnce(t *testing.T) {
+	testtier.Long(t)
+	r := start(t, "QM1")
+	r.MQSC("ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) NPMCLASS(HIGH)")
+	retained := func() bool { return strings.Contains(r.MQSC("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH"), "CURDEPTH(1)") }
+	for attempt := 1; !retained(); attempt++ { // an unplanned election discards it
+		before := r.disturbances()
+		r.connected("publish", func(c *mq.Conn) error { return c.Publish(r.ctx, "t", mq.NewText("kept"), mq.PubOptions{Retain: true}) })
+		r.switchOver()
+		if !retained() && (r.disturbances() == before || attempt == 10) {
+			t.Fatal("the switchover has lost the publication")
+		}
+	}
+	r.AwaitInSync().Kill()
+	if retained() {
+		t.Error("the publication has returned after a failover")
+	}
+}
+
 func TestSwitchoverKeepsNPMClassHigh(t *testing.T) {
 	testtier.Long(t)
 	r := start(t, "QM1")
