@@ -5,7 +5,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 )
 
-// Every way in which a flow drops a message is recorded here or in unprotected.go. docs/message-loss.md lists them.
+// Every way in which a flow drops a message is recorded here or in unprotected.go. docs/reference/message-loss.md lists them.
 
 // discardOnCommit records messages that are gone if the unit of work commits.
 func (s *session) discardOnCommit(reason discard.Reason, count int) {

@@ -7,5 +7,5 @@
 //   - DeadLetter disposes of a message that cannot be delivered.
 //
 // The caller owns the connection, the unit of work and the retry schedule. The interfaces here are all implemented by
-// *qmgr.Conn; the package does not import qmgr, so that the core can use it too. docs/routes.md states what users can rely on.
+// *qmgr.Conn; the package does not import qmgr, so that the core can use it too. docs/reference/routes.md states what users can rely on.
 package mover

@@ -14,7 +14,7 @@ import (
 )
 
 func TestManualListsEveryReason(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/message-loss.md")
+	page, err := os.ReadFile("../../../../docs/reference/message-loss.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 package discard
 
-// The reasons for which a queue manager discards a message. docs/message-loss.md has a row for each.
+// The reasons for which a queue manager discards a message. docs/reference/message-loss.md has a row for each.
 var (
 	// Queues.
 	Expired      = expected("expired", "the message's Expiry or CAPEXPRY has passed", "get messages sooner, or give them a longer life")

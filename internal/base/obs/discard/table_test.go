@@ -55,7 +55,7 @@ func TestManualShowsTheTable(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("# Reasons\n\n<!-- Written by go test ./internal/base/obs/discard -update. Do not edit. -->\n\n" +
 		"[`qmgrd top`, `qmgrd explain` and `qmgrd trace`](../troubleshooting.md) give the reasons in lower case.\n" +
-		"[Discards](../message-loss.md#discards) have their own page.\n")
+		"[Discards](message-loss.md#discards) have their own page.\n")
 	for kind, title := range []string{Refusal: "A call fails", Exclusion: "A subscription gets no copy", NoTrigger: "A queue does not trigger",
 		Waiting: "Messages stay on a queue"} {
 		if title != "" {

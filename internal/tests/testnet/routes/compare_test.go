@@ -16,13 +16,13 @@ import (
 
 // readTable returns the fields that the manual lets each route change: the code spans in the second column of its row.
 func readTable(t *testing.T) map[route][]string {
-	text, err := os.ReadFile("../../../../docs/routes.md")
+	text, err := os.ReadFile("../../../../docs/reference/routes.md")
 	check(t, err)
 	table := map[route][]string{}
 	for _, r := range allRoutes {
 		row := regexp.MustCompile(`(?m)^\| \[` + string(r) + `\][^|]*\|([^|]*)\|`).FindSubmatch(text)
 		if row == nil {
-			t.Fatalf("docs/routes.md has no row for %s", r)
+			t.Fatalf("docs/reference/routes.md has no row for %s", r)
 		}
 		for _, field := range regexp.MustCompile("`(.*?)`").FindAllSubmatch(row[1], -1) {
 			table[r] = append(table[r], string(field[1]))
