@@ -53,9 +53,8 @@ func nameOf(file string) string {
 	return strings.TrimSuffix(file, ".md")
 }
 
-// find returns the file of a page. The name may be in any case, lack its folder, or be a path such as docs/channels.md.
+// find returns the file of a page. The name may lack its folder.
 func (m *Manual) find(name string) (file string, source []byte, found bool) {
-	name = strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(name), "docs/"), ".md")
 	files := []string{name + ".md", name + "/" + indexFile, "reference/" + name + ".md", "mqsc/" + name + ".md"}
 	if dir, base := path.Split(name); slices.Contains([]string{Index, "manual", "readme"}, base) {
 		files = []string{dir + indexFile}
@@ -70,7 +69,7 @@ func (m *Manual) find(name string) (file string, source []byte, found bool) {
 
 // Page returns a page, or with PAGE#ANCHOR a section with its subsections.
 func (m *Manual) Page(name string) (*Page, bool) {
-	name, anchor, _ := strings.Cut(name, "#")
+	name, anchor := locate(name)
 	file, source, found := m.find(name)
 	if !found {
 		return nil, false
@@ -85,7 +84,7 @@ func (m *Manual) Page(name string) (*Page, bool) {
 	if anchor == "" {
 		return page, true
 	}
-	start := slices.IndexFunc(page.Blocks, func(n Node) bool { return n.ID == strings.ToLower(anchor) })
+	start := slices.IndexFunc(page.Blocks, func(n Node) bool { return n.ID == anchor })
 	if start < 0 {
 		return nil, false
 	}

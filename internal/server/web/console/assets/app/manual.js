@@ -40,6 +40,17 @@ const resultList = ({ code, hits, total }) => [
     h('div', {}, manualLink(hit.name, hit.title), h('p', { class: 'muted wrap' }, hit.excerpt)))),
 ];
 
+/**
+ * Gets a page, or only the section if that has moved to another page.
+ * @param {string | null} page @param {string | null} section @returns {Promise<Page>}
+ */
+async function fetchPage(page, section) {
+  /** @type {Page} */
+  const whole = await get('qmgrd/manual', { page });
+  if (!page || !section || whole.blocks.some(block => block.id === section)) return whole;
+  return get('qmgrd/manual', { page: `${page}#${section}` }).catch(() => whole);
+}
+
 /** @param {import('./view.js').View} view */
 export function manualView(view) {
   const page = view.params.get('page'), section = view.params.get('section');
@@ -57,8 +68,7 @@ export function manualView(view) {
       const results = await get('qmgrd/manual', { search: search.value });
       return () => update(content, ...resultList(results));
     }
-    /** @type {Page} */
-    const { title, blocks } = await get('qmgrd/manual', { page });
+    const { title, blocks } = await fetchPage(page, section);
     return () => {
       content.replaceChildren(h('article', { class: 'card' }, h('h1', {}, title), ...blocks.map(element)));
       if (document.activeElement === search) return;
