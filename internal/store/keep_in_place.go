@@ -26,7 +26,7 @@ func keptSpillPath(dir string) string { return keptPath(dir) + ".spill" }
 // KeptBytes returns the size of the files with the nonpersistent messages of a closed store. A read-only store loads them all.
 func KeptBytes(dir string) (n int64) {
 	for _, name := range []string{keptPath(dir), keptSpillPath(dir)} {
-		if info, err := os.Stat(name); err == nil {
+		if info, err := vfs.OS().Stat(name); err == nil {
 			n += info.Size()
 		}
 	}
