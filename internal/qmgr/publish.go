@@ -192,6 +192,13 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	}
 	c.completePublication(p.head, pmo, &attrs, now)
 	c.publishedReports(p.head)
+	p.describePublication(pub, &attrs)
+	return 0
+}
+
+// describePublication makes pub the publication of the put's header and body.
+func (p *putting) describePublication(pub *publication, attrs *pubsub.Attrs) {
+	c, h, pmo := p.c, p.h, p.pmo
 	*pub = *newPublication(c.m, h.topic.topic, p.head, p.body)
 	pub.named = h.topic.named
 	pub.lent, pub.opts, pub.owner, pub.conn = p.lent, pmo.Options, c.num, h.topic.conn
@@ -199,9 +206,8 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 		pub.level = uint8(pmo.PubLevel)
 	}
 	pub.clears = c.opt.topicClient.clears()
-	pub.setDeliveryRule(&attrs)
+	pub.setDeliveryRule(attrs)
 	p.pub = pub
-	return 0
 }
 
 // stageOnTopic stages the retained publication, and a copy for each subscription and interested queue manager.
@@ -285,12 +291,15 @@ func (p *putting) stageRetained() mqi.RC {
 	return 0
 }
 
+func (p *putting) countPublication(now time.Time) {
+	p.h.topic.pub.Published(now)
+	p.c.m.look.published(p.h.topic.topic, now)
+}
+
 // topicResult also counts the publication.
 func (p *putting) topicResult() {
-	m, topic, pmo := p.c.m, p.h.topic, p.pmo
-	now := m.opt.Clock.Now()
-	topic.pub.Published(now)
-	m.look.published(topic.topic, now)
+	m, pmo := p.c.m, p.pmo
+	p.countPublication(m.opt.Clock.Now())
 	pmo.ResolvedQName, pmo.ResolvedQMgrName = "", m.opt.Name
 	pmo.KnownDestCount, pmo.UnknownDestCount, pmo.InvalidDestCount = 1, 0, 0
 	if p.matched == 0 && pmo.Options&mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED != 0 {

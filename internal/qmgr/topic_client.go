@@ -41,12 +41,13 @@ func (t *TopicClient) repeatsDenial() bool {
 	return false
 }
 
-// TopicMessage is a publication of a TopicClient. Its slices must not change afterwards.
+// TopicMessage is a publication of a TopicClient. Its slices must not change afterwards, except a Body that is Lent.
 type TopicMessage struct {
 	Topic      string
 	Properties []byte // as from mqi.EncodeProps
 	Body       []byte
 	Expiry     int32 // as in the MQMD
+	Lent       bool
 	Persistent bool
 	Retain     bool // with an empty Body it clears the topic globally, and subscribers get an ordinary publication
 }
@@ -62,8 +63,14 @@ func (subs *Subscriptions) ConnectTopicClient(ctx context.Context, id auth.Ident
 
 // Publish puts a message as Put1By does.
 func (t *TopicClient) Publish(ctx context.Context, by any, m *TopicMessage, syncpoint bool) error {
-	if !syncpoint && t.repeats(m) && t.Put1Again(m.Topic, m.Body) {
-		return nil
+	if !syncpoint && t.repeats(m) {
+		if done, err := t.put1Again(by, m.Topic, m.Body); done {
+			return err
+		}
+	}
+	body := m.Body
+	if m.Lent {
+		body = bytes.Clone(body)
 	}
 	t.od, t.md, t.pmo, t.message = mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO(), *m
 	defer func() { t.message = TopicMessage{} }()
@@ -80,8 +87,11 @@ func (t *TopicClient) Publish(ctx context.Context, by any, m *TopicMessage, sync
 	} else if m.Retain {
 		t.pmo.Options |= mqi.MQPMO_RETAIN
 	}
-	return t.Put1By(ctx, by, &t.od, &t.md, &t.pmo, m.Body)
+	return t.Put1By(ctx, by, &t.od, &t.md, &t.pmo, body)
 }
+
+// FlowControl reports whether a publisher may wait for its subscribers.
+func (t *TopicClient) FlowControl() bool { return !t.m.opt.NoFlowControl }
 
 // repeats reports whether a message differs from the last one only in its topic and body, and does not clear its topic.
 func (t *TopicClient) repeats(m *TopicMessage) bool {

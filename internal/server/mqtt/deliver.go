@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -109,11 +110,11 @@ func (d *deliverer) deliver(src *source, body []byte) (err error) {
 		return nil
 	}
 	r.messages++
-	if r.packets = p.AppendHeader(r.packets, c.version); len(p.Payload) <= spoolAbove {
-		r.packets = append(r.packets, p.Payload...)
+	if len(p.Payload) <= spoolAbove {
+		r.packets = append(p.AppendHeader(buffers.Grow(r.packets, p.Size(c.version)), c.version), p.Payload...)
 		return nil
 	}
-	r.payload = d.spoolPayload(p.Payload)
+	r.packets, r.payload = p.AppendHeader(r.packets, c.version), d.spoolPayload(p.Payload)
 	return nil
 }
 
@@ -202,6 +203,7 @@ func (d *deliverer) sendRound() {
 		c.send(r.packets)
 	}
 	if r.packets, r.payload, r.messages = r.packets[:0], nil, 0; cap(r.packets) > keptBuffer {
+		buffers.Free(r.packets)
 		r.packets = nil
 	}
 }

@@ -29,9 +29,11 @@ type deliverer struct {
 	arrived []packet.Ack // not passed on yet
 	started bool
 
-	mu   invariants.Mutex
-	acks []packet.Ack
-	job  func()
+	mu     invariants.Mutex
+	acks   []packet.Ack
+	job    func()
+	waits  bool          // for messages, when it last became idle
+	caught chan struct{} // closed when it next does
 
 	// The rest belongs to the owner.
 	mq      *qmgr.TopicClient
@@ -88,7 +90,7 @@ func (d *deliverer) run() {
 	for {
 		d.state.Store(busy)
 		more := d.work()
-		if d.stopped || !more && d.state.CompareAndSwap(busy, idle) {
+		if d.stopped || !more && d.rest() {
 			return
 		}
 	}

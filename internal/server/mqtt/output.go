@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 )
 
 const (
@@ -47,7 +48,7 @@ func (c *conn) send(packets []byte) {
 // addOutput requires c.out.mu.
 func (c *conn) addOutput(packets []byte) {
 	if o := &c.out; !o.closed {
-		o.pending = append(o.pending, packets...)
+		o.pending = append(buffers.Grow(o.pending, len(packets)), packets...)
 		c.chargeOutput()
 	}
 }
@@ -183,6 +184,8 @@ func (c *conn) takePending(empty []byte, drained bool) (data []byte, payload *la
 		data, o.pending = o.pending, empty
 	default:
 		close(o.writer)
+		buffers.Free(empty)
+		buffers.Free(o.pending)
 		o.writer, o.pending = nil, nil
 	}
 	o.taken = cap(data)

@@ -80,6 +80,7 @@ func (src *source) Take(by any, body []byte, _ int, _ error) {
 	defer d.disown()
 	_ = d.deliver(src, body) // only a persistent message can fail
 	if p, ok := by.(*publisher); ok && r.payload == nil && len(r.packets) > 0 {
+		p.flow.handedTo = d
 		if d.c.sendLater(r.packets) {
 			p.subscribers = append(p.subscribers, d.c)
 		}

@@ -65,6 +65,7 @@ type consumer struct {
 type simulation struct {
 	consumer
 	rule   Rule
+	budget *Budget       // if it is not nil, the rule gets no counts, as with MQTT
 	perPut time.Duration // a third of it for a handoff
 	counts Counts
 	credit float64 // messages that the consumer can take
@@ -97,15 +98,25 @@ func (s *simulation) put() {
 	if s.advance(s.perPut, s.beside); !s.rule.Queued(1) {
 		return
 	}
-	wait, began := s.rule.Check(s.now(), s.counts), s.elapsed
-	if wait == NoWait {
+	wait, began := s.rule.Check(s.now(), s.known()), s.elapsed
+	if wait == NoWait || s.budget != nil && !s.budget.Allows(s.now()) {
 		return
 	}
 	for s.elapsed-began < MaxWait && (wait == ForBacklog || !s.takerWaits()) {
 		s.advance(MaxWait/100, s.alone)
 	}
 	s.paused += s.elapsed - began
-	s.rule.Waited(s.now(), s.counts, wait == ForTaker && s.takerWaits())
+	s.rule.Waited(s.now(), s.known(), wait == ForTaker && s.takerWaits())
+	if s.budget != nil {
+		s.budget.Spend(s.now().Add(began-s.elapsed), s.now())
+	}
+}
+
+func (s *simulation) known() Counts {
+	if s.budget != nil {
+		return Counts{}
+	}
+	return s.counts
 }
 
 func (s *simulation) runFor(d time.Duration) {
@@ -160,7 +171,7 @@ func TestSlowConsumersCostLittle(t *testing.T) {
 				s := late(c, perPut)
 				s.rule.Handed(1, true)
 				s.runFor(6 * time.Second)
-				limit := s.elapsed * 12 / 100
+				limit := s.elapsed * 12 / 100 // a tenth, and the waits for the earlier taker
 				if c.alone < 0.25 {
 					limit = s.elapsed * 2 / 100
 				}
@@ -195,5 +206,29 @@ func TestIdleProducerDoesNotMakeASlowConsumerLookFast(t *testing.T) {
 	s.paused = 0
 	if s.runFor(time.Second); s.paused > 20*time.Millisecond {
 		t.Errorf("the producer waited for %v of a second", s.paused)
+	}
+}
+
+// A consumer that catches up during each wait would otherwise set the producer's pace.
+func TestBudgetLimitsWaitsToAnEighth(t *testing.T) {
+	for _, rate := range []float64{0, 0.01, 0.2, 0.5, 0.9, 2} {
+		s := &simulation{consumer: consumer{beside: rate / 2, alone: rate}, perPut: 5 * time.Microsecond, budget: &Budget{}, credit: 1}
+		if s.runFor(2 * time.Second); s.paused == 0 || s.paused > s.elapsed/8+budgetBurst+MaxWait {
+			t.Errorf("beside a consumer with %v of its rate, the producer waited for %v of %v", rate, s.paused, s.elapsed)
+		}
+	}
+}
+
+func TestBudgetSavesNothingWhileIdle(t *testing.T) {
+	var b Budget
+	now := time.Unix(1000, 0)
+	b.Spend(now, now.Add(MaxWait))
+	now = now.Add(time.Hour)
+	began := now
+	for ; b.Allows(now); now = now.Add(MaxWait) {
+		b.Spend(now, now.Add(MaxWait))
+	}
+	if waited := now.Sub(began); waited < budgetBurst || waited > budgetBurst+2*MaxWait {
+		t.Errorf("waits for %v in a row", waited)
 	}
 }

@@ -252,3 +252,37 @@ func TestSubscribeBesideRetainingPublishers(t *testing.T) {
 		}
 	})
 }
+
+// Publishers that retain on one topic have no order among them, but each keeps its own.
+func TestTwoRetainingPublishersOnOneTopic(t *testing.T) {
+	const each = 300
+	eachSession(t, func(t *testing.T, s *server, h hello) {
+		c, done := s.connect(h).subscribe(1, h.id), make(chan bool)
+		for _, name := range []string{"a", "b"} {
+			p, messages := s.dial(name), make([]message, each)
+			for i := range messages {
+				messages[i] = message{topic: h.id, body: fmt.Sprint(name, i), retain: true}
+			}
+			go func() {
+				defer func() { done <- true }()
+				p.sendAll(messages...)
+			}()
+		}
+		defer func() { <-done; <-done }()
+		next := map[string]int{}
+		for i := range 2 * each {
+			if i == 10 {
+				c.subscribe(1, h.id) // the current value must not overtake the queued ones
+			}
+			m := c.receive()
+			if m.retain {
+				if n, _ := strconv.Atoi(m.body[1:]); n < next[m.body[:1]]-1 {
+					t.Fatalf("retained %s follows %v", m.body, next)
+				}
+				m = c.receive()
+			}
+			equal(t, "body", m.body, fmt.Sprint(m.body[:1], next[m.body[:1]]))
+			next[m.body[:1]]++
+		}
+	})
+}
