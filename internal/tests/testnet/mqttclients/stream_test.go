@@ -57,7 +57,7 @@ func TestAStreamFollowsTheRules(t *testing.T) {
 	for name, rule := range map[string]struct {
 		mqsc, reason string
 	}{
-		"authority": {"DEFINE TOPIC(T) TOPICSTR('t')\nSET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB)", "2035"},
+		"authority": {"SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(PUB)", "2035"},
 		"PUB":       {"DEFINE TOPIC(T) TOPICSTR('t') PUB(DISABLED)", "2051"},
 		"MAXMSGL":   {"ALTER QMGR MAXMSGL(32768)", "2031"},
 		"required":  {"ALTER QLOCAL(Q) PUT(DISABLED)", "2502"},

@@ -166,7 +166,8 @@ START CHANNEL(MQTT) CHLTYPE(MQTT)`, port)
 	must(b, request(subscriber, &packets.SubscribePacket{FixedHeader: packets.FixedHeader{MessageType: packets.Subscribe, Qos: 1},
 		MessageID: 1, Topics: []string{"t"}, Qoss: []byte{0}}))
 	var one bytes.Buffer
-	must(b, (&packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish}, TopicName: "t", Payload: body}).Write(&one))
+	message := packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish}, TopicName: "t", Payload: body}
+	must(b, message.Write(&one))
 	run(func() {
 		in, began, packet := bufio.NewReaderSize(subscriber, 64<<10), time.Now(), make([]byte, one.Len())
 		for got := 1; c.pace(ctx, began, got); got++ {
