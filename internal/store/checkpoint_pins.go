@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 
@@ -174,8 +175,20 @@ func (s *logStore) checkpointIsAwaited() bool {
 
 func (s *logStore) removePinned(id fileID) error {
 	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
+	s.state.closePinned(id) // an open file would be freed in one step
 	defer s.state.closePinned(id)
-	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
+	if err := s.removeLogFile(s.files.nameOf(id)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// removeLogFile frees the space in steps that do not delay commits, unless something waits for the checkpoint.
+func (s *logStore) removeLogFile(name string) error {
+	if s.checkpointIsAwaited() {
+		return s.opt.FS.Remove(name)
+	}
+	return vfs.RemoveInSteps(s.opt.FS, name)
 }
 
 // occupied returns the space that a file takes, or 0 if that is unknown.

@@ -216,7 +216,7 @@ func (s *logStore) spareSegment(seg *segment) error {
 	if s.recycle(seg.name, seg.f) {
 		return seg.f.Close()
 	}
-	return errors.Join(seg.f.Close(), s.opt.FS.Remove(seg.name))
+	return errors.Join(seg.f.Close(), s.removeLogFile(seg.name))
 }
 
 // recycle makes the reserve of a segment that nothing needs. What is in it must not be found again when it is a segment once more.
