@@ -91,7 +91,7 @@ packaged_host() {
   [ -e /usr/bin/qmgrd ] || dpkg -i dist/*.deb >/dev/null
 }
 
-# The stop table: a queue manager gets three kinds of message, and keeps those that docs/persistence.md says.
+# The stop table: a queue manager gets three kinds of message, and keeps those that docs/guarantees.md says.
 fill() {
   echo persistent | qmgrd put "$1" HIGH --persistent
   echo high | qmgrd put "$1" HIGH --persistent=false
@@ -102,7 +102,7 @@ fill() {
 survivors() {
   local got want
   want=$(awk -F ' *[|] *' -v row="$2" 'index($2, row) == 1 {
-    if ($3 == "kept") print "persistent"; if ($4 == "kept") print "high"; if ($5 == "kept") print "normal" }' docs/persistence.md | xargs)
+    if ($3 == "kept") print "persistent"; if ($4 == "kept") print "high"; if ($5 == "kept") print "normal" }' docs/guarantees.md | xargs)
   got=$({ qmgrd get "$1" HIGH; qmgrd get "$1" NORMAL; } | xargs)
   printf '%-16s %-10s kept: %s\n' "$3" "$1" "$got"
   [ -n "$want" ] && [ "$got" = "$want" ]

@@ -30,7 +30,7 @@ func (e *exporter) warnOfNeighbors() {
 		return
 	}
 	e.comment("Warning: a queue manager that is created from this export does not know its publish/subscribe neighbors until one")
-	e.comment("contacts it, and they miss what is published before that. Follow: qmgrd help hierarchies#replace-a-queue-manager")
+	e.comment("contacts it, and they miss what is published before that. Follow: qmgrd help restore#after-a-restore")
 	for _, neighbor := range neighbors[:min(len(neighbors), maxNeighbors)] {
 		e.comment("Neighbor: " + neighbor)
 	}

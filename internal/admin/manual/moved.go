@@ -5,6 +5,20 @@ import "strings"
 // moved gives the present place of pages and sections that a release had. Their names live on in bookmarks, messages and the findings of
 // older queue managers. A page that has only moved to the reference needs no entry, because find looks there.
 var moved = map[string]string{
+	"backup#after-a-restore":                                   "restore#after-a-restore",
+	"backup#the-publishsubscribe-hold":                         "restore#the-publishsubscribe-hold",
+	"backup#snapshots-and-copied-directories":                  "restore#put-the-data-back",
+	"guarantees#if-you-restore-a-queue-manager":                "restore#what-can-be-lost",
+	"guarantees#if-you-re-create-a-queue-manager":              "restore#what-can-be-lost",
+	"guarantees#while-it-recovers-its-neighbors-subscriptions": "restore#the-publishsubscribe-hold",
+	"hierarchies#replace-a-queue-manager":                      "restore",
+	"hierarchies#when-a-queue-is-unavailable":                  "system-queues#when-a-queue-is-unavailable",
+	"persistence":                         "guarantees#what-survives-a-stop",
+	"persistence#along-a-route":           "nonpersistent#along-a-route",
+	"persistence#temporary-queues-in-jms": "clients#temporary-queues",
+	"services":                            "startup#services",
+	"topics#check-for-growth":             "topic-tree",
+
 	"upgrade#mixed-versions":                            "reference/older-releases#mixed-versions",
 	"upgrade#with-any-older-release":                    "reference/older-releases#with-any-older-release",
 	"upgrade#with-070-or-earlier":                       "reference/older-releases#with-070-or-earlier",

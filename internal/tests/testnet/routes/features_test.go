@@ -146,7 +146,7 @@ DEFINE QLOCAL(SOURCE) STRMQOS(MUSTDUP) CAPEXPRY(18000)`)
 	}
 }
 
-// The steps of "After a restore" in docs/backup.md keep the publications that waited for a restored queue manager, although
+// The steps of "After a restore" in docs/restore.md keep the publications that waited for a restored queue manager, although
 // its backup is older than the subscription.
 func TestRestoredMemberKeepsWaitingPublications(t *testing.T) {
 	testtier.Long(t)

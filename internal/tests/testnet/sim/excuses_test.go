@@ -9,7 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// excuse is an exception in docs/guarantees.md.
+// excuse is an exception in docs/guarantees.md, docs/restore.md or docs/reference/exceptions.md.
 type excuse struct {
 	anchor string // the page marks the exception with <!-- exception: anchor -->
 	quote  string // a summary, for reports
@@ -220,23 +220,25 @@ var excuses = []excuse{
 }
 
 func TestExcusesAreTheExceptionsInTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/guarantees.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var exceptions []string
-	for _, mark := range regexp.MustCompile(`<!-- exception: (\S+) -->`).FindAllStringSubmatch(string(page), -1) {
-		exceptions = append(exceptions, mark[1])
+	for _, name := range []string{"guarantees.md", "restore.md", "reference/exceptions.md"} {
+		page, err := os.ReadFile("../../../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, mark := range regexp.MustCompile(`<!-- exception: (\S+) -->`).FindAllStringSubmatch(string(page), -1) {
+			exceptions = append(exceptions, mark[1])
+		}
 	}
 	for _, e := range excuses {
 		i := slices.Index(exceptions, e.anchor)
 		if i < 0 {
-			t.Errorf("docs/guarantees.md has no exception %q: %s", e.anchor, e.quote)
+			t.Errorf("the manual has no exception %q: %s", e.anchor, e.quote)
 			continue
 		}
 		exceptions = slices.Delete(exceptions, i, i+1)
 	}
 	for _, exception := range exceptions {
-		t.Errorf("no excuse matches the exception %q of docs/guarantees.md", exception)
+		t.Errorf("no excuse matches the exception %q of the manual", exception)
 	}
 }
