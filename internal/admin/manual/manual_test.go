@@ -105,6 +105,10 @@ func TestSearchExplainsCodesAndRanksSections(t *testing.T) {
 		"amq9202":             {"Action: ", "[reference/channels#log-entries]"},
 		"poison messages":     {"Queues: Poison messages [queues#poison-messages]\n"},
 		"NPMCLASS high route": {"[nonpersistent#along-a-route]"},
+		"forgot password":     {"[security#changing-users]"},
+		"rotation":            {"[security#changing-users]", "[security#renewing-a-certificate]"},
+		"firewall":            {"[production#ports-for-a-firewall]"},
+		"drain":               {"[maintenance]"},
 	} {
 		got := shipped.Search(query).Text(0, 5)
 		for _, text := range want {
