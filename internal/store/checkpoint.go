@@ -39,6 +39,9 @@ type checkpointer struct {
 
 	firstBig uint64 // a replay needs no big file before it; guarded by run
 	forCopy  bool   // the state file may be exported after this checkpoint; guarded by run
+	routine  bool   // the background goroutine runs this checkpoint; guarded by run
+
+	waiters atomic.Int32 // goroutines in awaitFrozen or GiveUpRetained
 
 	attempt chan struct{} // closed when the running attempt ends; guarded by mu
 	err     error         // of the last attempt
@@ -118,7 +121,7 @@ func (s *logStore) background() {
 		}
 		due, written = s.clk.Now().Add(s.opt.CheckpointEvery), s.written.Load()
 		// A lack of room is tried again; any other error has ended the store already.
-		if _, err := s.checkpoint(); err == nil && s.reclaimDue(reclaimed) {
+		if err := s.routineCheckpoint(); err == nil && s.reclaimDue(reclaimed) {
 			_ = s.reclaim() // it reports its own errors
 			reclaimed = s.clk.Now()
 		}
@@ -199,6 +202,16 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
 	return s.checkpointLocked()
+}
+
+// routineCheckpoint is the checkpoint of the background goroutine, which may delete files slowly.
+func (s *logStore) routineCheckpoint() error {
+	s.ck.run.Lock()
+	defer s.ck.run.Unlock()
+	s.ck.routine = true
+	defer func() { s.ck.routine = false }()
+	_, err := s.checkpointLocked()
+	return err
 }
 
 func (s *logStore) checkpointLocked() (leftover bool, err error) {

@@ -174,18 +174,19 @@ func (s *logStore) checkpointIsAwaited() bool {
 }
 
 func (s *logStore) removePinned(id fileID) error {
-	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
-	s.state.closePinned(id) // an open file would be freed in one step
-	defer s.state.closePinned(id)
+	s.state.pins.forget(id)       // if it cannot be deleted now, the next start deletes it
+	s.state.closePinned(id)       // an open file would be freed in one step
+	defer s.state.closePinned(id) // a late get may have opened it again
 	if err := s.removeLogFile(s.files.nameOf(id)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// removeLogFile frees the space in steps that do not delay commits, unless something waits for the checkpoint.
+// removeLogFile frees the space in steps that do not delay commits. That takes longer, so a start, a stop, a conversion and a checkpoint
+// that something waits for free it at once.
 func (s *logStore) removeLogFile(name string) error {
-	if s.checkpointIsAwaited() {
+	if !s.ck.routine || s.ck.waiters.Load() > 0 || s.checkpointIsAwaited() || s.rep != nil && s.rep.interrupted() {
 		return s.opt.FS.Remove(name)
 	}
 	return vfs.RemoveInSteps(s.opt.FS, name)

@@ -191,6 +191,8 @@ func (s *logStore) awaitCheckpoint(leave bool) (ran bool, err error) {
 // attempts, because the running one may still be freeing the files of an earlier generation.
 func (s *logStore) awaitFrozen() (ran bool, err error) {
 	c := &s.ck
+	c.waiters.Add(1)
+	defer c.waiters.Add(-1)
 	c.mu.Lock()
 	wanted := c.count.Load()
 	if c.pending {

@@ -37,6 +37,8 @@ func (r *ReplicaLog) GiveUpRetained() {
 	s := r.s
 	r.spaceWaiters.Add(1)
 	defer r.spaceWaiters.Add(-1)
+	s.ck.waiters.Add(1)
+	defer s.ck.waiters.Add(-1)
 	for tries := 0; tries < 3 && r.retainedBytes.Load() > 0; tries++ { // a checkpoint or an export may be under way
 		s.resumeCheckpoints()
 		s.ck.mu.Lock()

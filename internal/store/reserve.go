@@ -205,18 +205,21 @@ func (s *logStore) dropBelow(no uint32) error {
 			errs = append(errs, seg.f.Close())
 			continue
 		}
-		errs = append(errs, s.spareSegment(seg))
+		errs = append(errs, s.retireSegment(seg, s.removeLogFile))
 	}
 	return errors.Join(errs...)
 }
 
 // spareSegment deletes a segment, or makes the reserve of it when there is none or a shorter one.
-func (s *logStore) spareSegment(seg *segment) error {
+func (s *logStore) spareSegment(seg *segment) error { return s.retireSegment(seg, s.opt.FS.Remove) }
+
+// retireSegment is spareSegment with the function that deletes the file.
+func (s *logStore) retireSegment(seg *segment, remove func(name string) error) error {
 	s.files.forget(seg) // who still has a place in it reads zeros otherwise
 	if s.recycle(seg.name, seg.f) {
 		return seg.f.Close()
 	}
-	return errors.Join(seg.f.Close(), s.removeLogFile(seg.name))
+	return errors.Join(seg.f.Close(), remove(seg.name))
 }
 
 // recycle makes the reserve of a segment that nothing needs. What is in it must not be found again when it is a segment once more.

@@ -13,10 +13,13 @@ const bytesPerFree = 2 << 20
 //
 // The name goes first, so a crash never leaves a part of the file. A file that has another link, or is open elsewhere, stays whole.
 func RemoveInSteps(fsys FS, name string) error {
-	if _, local := fsys.(osFS); !local {
-		return fsys.Remove(name)
+	switch fsys := fsys.(type) {
+	case osFS: // but not those that embed it, which guard Remove
+		return removeInSteps(name, (*os.File).Truncate)
+	case interface{ RemoveInSteps(name string) error }:
+		return fsys.RemoveInSteps(name)
 	}
-	return removeInSteps(name, (*os.File).Truncate)
+	return fsys.Remove(name)
 }
 
 func removeInSteps(name string, truncate func(*os.File, int64) error) error {
