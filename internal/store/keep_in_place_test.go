@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -423,6 +424,41 @@ func TestFailedCallAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
 			}
 		}
 	}
+}
+
+// stuckNames cannot rename kept.spill, nor remove any spill file.
+type stuckNames struct {
+	*spillDisk
+	recovered atomic.Bool
+}
+
+func (d *stuckNames) Rename(from, to string) error {
+	if filepath.Base(from) == "kept.spill" && !d.recovered.Load() {
+		return syscall.EIO
+	}
+	return d.spillDisk.Rename(from, to)
+}
+
+func (d *stuckNames) Remove(name string) error {
+	if strings.HasSuffix(name, spillName) && !d.recovered.Load() {
+		return syscall.EIO
+	}
+	return d.spillDisk.Remove(name)
+}
+
+// The old kept file then has the spill file's name, and must not become the next kept.spill.
+func TestStopAfterAStartThatCouldNotRenameKeptSpill(t *testing.T) {
+	r := newSpillRig(t, Options{SpillAll: true})
+	m := r.queue(1, 1)
+	m.fill(100, 3000)
+	r.stopInPlace()
+	disk := &stuckNames{spillDisk: r.disk}
+	r.opt.FS = disk
+	r.open()
+	m.get(0)
+	disk.recovered.Store(true)
+	r.restart()
+	m.checkAll()
 }
 
 func TestStopInPlaceAndTheNextStartNeedNoFreeSpace(t *testing.T) {

@@ -159,8 +159,11 @@ func (s *spill) adoptKeptSpill() error {
 	if err := s.consumeKept(); err != nil {
 		return err
 	}
-	if s.fs.Rename(keptSpillPath(s.dir), s.name) != nil { // the next stop cannot rename the file either, and so copies
+	if err := s.fs.Rename(keptSpillPath(s.dir), s.name); err != nil {
 		_ = errors.Join(s.fs.Remove(s.name), s.fs.Remove(keptSpillPath(s.dir))) // otherwise the next start removes them
+		// The old kept file may still have the first name. The next stop must find no file to rename, so that it copies.
+		s.name = s.nextName()
+		s.files++
 	}
 	s.live++
 	s.release() // frees the file if it has no message

@@ -14,8 +14,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
-// The spill file takes the nonpersistent messages, heads and all, that do not fit in memory. It is never synced and is
-// deleted at start and at end. The room of an extent is rounded up to a power of two, or to three quarters of one, so that
+// The spill file takes the nonpersistent messages, heads and all, that do not fit in memory. It is deleted at start and at end,
+// and synced only to become kept.spill. The room of an extent is rounded up to a power of two, or to three quarters of one, so that
 // a freed one fits the next message of its class; the file shrinks to nothing when the last message leaves.
 //
 // volatile's lock, which every unit of work takes, guards where extents are. Under it the disk is asked for little: a message is written
@@ -113,12 +113,16 @@ func newSpill(fs vfs.FS, dir string) (*spill, error) {
 
 func (s *spill) stopped() bool { return s.closed || s.draining }
 
-func (s *spill) open() error {
+func (s *spill) nextName() string {
 	name := spillName
 	if s.files > 0 {
 		name += "." + strconv.Itoa(s.files)
 	}
-	f, err := s.fs.OpenFile(filepath.Join(s.dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	return filepath.Join(s.dir, name)
+}
+
+func (s *spill) open() error {
+	f, err := s.fs.OpenFile(s.nextName(), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return full(fmt.Errorf("open spill file: %w", err))
 	}
