@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"encoding/binary"
+
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"

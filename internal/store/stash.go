@@ -48,7 +48,8 @@ func (s *logStore) Unstash(fn func(Rec, error)) {
 		v.mu.Lock()
 		v.remove(StashQID, seq)
 		v.mu.Unlock()
-		if freed += size; freed >= unstashTrim {
+		freed += size
+		if freed >= unstashTrim {
 			v.trimSpill()
 			freed = 0
 		}

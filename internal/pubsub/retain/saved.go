@@ -64,14 +64,16 @@ func (s *Store) Save(to store.Stasher) error {
 			unread = cmp.Or(unread, err)
 			continue
 		}
-		if head = c.Head; !at.Expires.IsZero() {
+		head = c.Head
+		if !at.Expires.IsZero() {
 			c.Expires = at.Expires.UnixMilli()
 		}
 		var long []byte
 		if len(c.Body) > maxBatchBody {
 			long, c.Body = c.Body, nil
 		}
-		if batch = c.appendSaved(batch); long == nil && len(batch) < batchSize {
+		batch = c.appendSaved(batch)
+		if long == nil && len(batch) < batchSize {
 			continue
 		}
 		if err := to.Stash(batch, long); err != nil {
@@ -88,7 +90,8 @@ func (s *Store) Save(to store.Stasher) error {
 // takeToSave is memory.get. It frees a spilled body, whose disk space the batch may need.
 func (s *Store) takeToSave(buf []byte, ref pubsub.RetainedRef) (head, body []byte, err error) {
 	var spilled *store.Spilled
-	if s.locked(func() { spilled = s.mem.spilled[ref] }); spilled != nil {
+	s.locked(func() { spilled = s.mem.spilled[ref] })
+	if spilled != nil {
 		membudget.CollectFor(int64(spilled.Len()))
 		defer spilled.Free()
 	}

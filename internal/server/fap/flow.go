@@ -25,12 +25,14 @@ func (c *conv) overtaken(hobj int32, n int) {
 // put notes n puts, which were queued if taker is nil. It reports whether to call catchUp.
 func (f *flow) put(hobj int32, n int, taker *conv) bool {
 	if f.hobj != hobj {
-		if f.strays += n; taker == nil && f.strays < maxStrays {
+		f.strays += n
+		if taker == nil && f.strays < maxStrays {
 			return false
 		}
 		*f = flow{of: f.of, hobj: hobj}
 	}
-	if f.strays = 0; taker == nil {
+	f.strays = 0
+	if taker == nil {
 		return f.rule.Queued(n)
 	}
 	f.rule.Handed(n, taker != f.taker)

@@ -64,7 +64,8 @@ func (d *deliverer) rest() bool {
 	if !d.state.CompareAndSwap(busy, idle) {
 		return false
 	}
-	if d.waits = waits; waits && d.caught != nil {
+	d.waits = waits
+	if waits && d.caught != nil {
 		close(d.caught)
 		d.caught = nil
 	}

@@ -79,7 +79,8 @@ func gotSince(c Counts, before uint64) int { return int(max(c.Got, before) - bef
 
 // drained notes a handoff. Only windows without one show the rate of a producer whose messages are queued.
 func (b *backlog) drained() {
-	if b.passed = 0; !b.at.IsZero() {
+	b.passed = 0
+	if !b.at.IsZero() {
 		*b = backlog{restUntil: b.restUntil}
 	}
 }
