@@ -150,7 +150,7 @@ func (t *TopicClient) SubscribeInbox(ctx context.Context, sub InboxSub) (hsub Ha
 	if err != nil {
 		return 0, err
 	}
-	t.keepWalk(walk)
+	t.keepWalk(ctx, walk)
 	if sub.Held {
 		return 0, nil
 	}

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"context"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -20,6 +21,24 @@ import (
 
 // pagePriority is the delivery priority of those pages.
 const pagePriority = index.Priorities - 1
+
+// A page has at most maxPage messages, and takes at most one part in pageShare of its inbox.
+const maxPage, pageShare = 256, 4
+
+func pageDepth(cfg *queueCfg) int { return min(max(cfg.maxDepth/pageShare, 1), maxPage) }
+
+// needsSpaceForPage reports whether a walk needs the rest of an inbox. Later publications wait behind the pages, and would otherwise
+// fill it, so that every further page was discarded.
+func (subs *Subscriptions) needsSpaceForPage(q *Queue, length int) (needs bool) {
+	if _, walking := subs.walking.Load(q); !walking {
+		return false
+	}
+	cfg := q.cfg.Load()
+	q.under(func() {
+		needs = q.depthLocked() >= cfg.maxDepth-pageDepth(cfg) || q.freeBytes(cfg)-int64(length) < cfg.maxBytes/pageShare
+	})
+	return needs
+}
 
 // retainedWalk is a subscription's place among the retained publications.
 type retainedWalk struct {
@@ -48,7 +67,7 @@ func (w *retainedWalk) begin(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mqi.
 
 func (w *retainedWalk) putPage(copies copier) (n int, rc mqi.RC) {
 	subs, batch := &copies.m.subs, &retain.Batch{}
-	w.page.Limit = min(subs.retain.BatchSize(), max(cfgOf(w.sub).queue.cfg.Load().maxDepth/2, 1))
+	w.page.Limit = min(subs.retain.BatchSize(), pageDepth(cfgOf(w.sub).queue.cfg.Load()))
 	batch.At, w.page = subs.tree.RetainedForSub(w.sub.Filter(), w.page)
 	subs.retain.Read(batch)
 	return copies.putRetained(w.sub, batch, w.upTo)
@@ -56,13 +75,30 @@ func (w *retainedWalk) putPage(copies copier) (n int, rc mqi.RC) {
 
 func (w *retainedWalk) over() bool { return w.page.Done() || hasEnded(w.sub) }
 
-// keepWalk leaves the rest of a walk to SendRetained. It replaces an earlier one of the same subscription.
-func (t *TopicClient) keepWalk(w *retainedWalk) {
-	if w.sub != nil {
-		t.walks = slices.DeleteFunc(t.walks, func(old *retainedWalk) bool { return old.sub.Owner == w.sub.Owner })
-		if !w.over() {
-			t.walks = append(t.walks, w)
-		}
+// keepWalk leaves the rest of a walk to SendRetained. It replaces an earlier one of the same subscription. ctx ends with the client.
+func (t *TopicClient) keepWalk(ctx context.Context, w *retainedWalk) {
+	if w.sub == nil {
+		return
+	}
+	t.walks = slices.DeleteFunc(t.walks, func(old *retainedWalk) bool { return old.sub.Owner == w.sub.Owner })
+	if !w.over() {
+		t.walks = append(t.walks, w)
+	}
+	if len(t.walks) == 0 {
+		t.releasePageSpace()
+	} else if t.freePageSpace == nil {
+		walking, q := &t.m.subs.walking, cfgOf(w.sub).queue
+		walking.Store(q, true)
+		stop := context.AfterFunc(ctx, func() { walking.Delete(q) })
+		t.freePageSpace = func() { stop(); walking.Delete(q) }
+	}
+}
+
+// releasePageSpace follows the end of the last walk.
+func (t *TopicClient) releasePageSpace() {
+	if t.freePageSpace != nil {
+		t.freePageSpace()
+		t.freePageSpace = nil
 	}
 }
 
@@ -80,6 +116,9 @@ func (t *TopicClient) SendRetained() (mayGet bool, err error) {
 	w := t.walks[0]
 	if w.over() {
 		t.walks = slices.Delete(t.walks, 0, 1)
+		if len(t.walks) == 0 {
+			t.releasePageSpace()
+		}
 		return false, nil
 	}
 	next, expired := cfgOf(w.sub).queue.peek()

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,7 @@ type Subscriptions struct {
 	over   overQueues
 
 	revealing revealing
+	walking   sync.Map // its keys are the inboxes that have a retainedWalk
 }
 
 // Subscriptions returns the owner of the queue manager's subscriptions.

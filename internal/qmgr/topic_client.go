@@ -22,7 +22,8 @@ type TopicClient struct {
 	pmo     mqi.PMO
 	message TopicMessage // that is being published
 
-	walks []*retainedWalk // in the order of their subscriptions
+	walks         []*retainedWalk // in the order of their subscriptions
+	freePageSpace func()          // removes their inbox from Subscriptions.walking
 
 	denials    int
 	lastLogged time.Time // of a denial

@@ -2,7 +2,9 @@ package mqttclients_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	v5 "github.com/eclipse/paho.golang/packets"
@@ -81,6 +83,27 @@ func TestRetainedTreeLargerThanTheSessionQueue(t *testing.T) {
 		equal(t, "histories", tally(got), map[string]int{"[old]*": treeSize - 2, "[old]*[live]": 1, "[old]*[old]*": 1})
 		c.expectNothing()
 	})
+}
+
+func TestLiveMessagesDoNotCrowdOutTheRetainedTree(t *testing.T) {
+	for _, limit := range []string{"MAXDEPTH(100)", "MAXFSIZE(20)"} {
+		t.Run(limit, func(t *testing.T) {
+			s := newServer(t, 5)
+			s.MQSC("DEFINE QMODEL(SYSTEM.MQTT.MODEL.QUEUE) " + limit)
+			p := s.dial("p")
+			p.sendAll(tree(treeSize, strings.Repeat("o", 1000))...)
+			c := s.dial("c").subscribe(1, "r/#").subscribe(1, "live") // it stalls at its window
+			for _, size := range []int{200_000, 2000, 0} {            // the last ones leave no space
+				p.sendAll(slices.Repeat([]message{{topic: "live", body: strings.Repeat("x", size)}}, 150)...)
+			}
+			for i := range treeSize {
+				if m := c.receive(); !m.retain {
+					t.Fatalf("only %d retained messages have arrived", i)
+				}
+			}
+			equal(t, "next topic", c.receive().topic, "live")
+		})
+	}
 }
 
 func TestRetainedTreeChangesDuringTheWalk(t *testing.T) {
