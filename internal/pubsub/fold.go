@@ -186,7 +186,7 @@ func (m *family) fold() []*tally {
 // vote finds the shape that most branches have, by Boyer and Moore's method. At least lead branches have that shape.
 type vote struct {
 	shape   []byte
-	example []byte // the name of one of them
+	example []byte // the name of one of them, with a digit if possible, as those of a leak have
 	lead    int
 	buffer  []byte
 }
@@ -200,9 +200,14 @@ func (v *vote) merge(o *vote) {
 	switch {
 	case v.lead > 0 && bytes.Equal(v.shape, o.shape):
 		v.lead += o.lead
+		if !hasDigit(v.example) && hasDigit(o.example) {
+			v.example = append(v.example[:0], o.example...)
+		}
 	case v.lead >= o.lead:
 		v.lead -= o.lead
 	default:
 		v.shape, v.example, v.lead = append(v.shape[:0], o.shape...), append(v.example[:0], o.example...), o.lead-v.lead
 	}
 }
+
+func hasDigit(name []byte) bool { return bytes.ContainsAny(name, "0123456789") }

@@ -364,3 +364,13 @@ func TestAMatchSparesNamesOfAnotherForm(t *testing.T) {
 		})
 	}
 }
+
+func TestTheExampleOfALeakIsNotAFixedName(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("shop", "config", 1)
+		for i := range 25 {
+			r.publish("shop", fmt.Sprintf("cart.%d.total", i), 1)
+		}
+		r.want(strings.Join(r.view("").Advice, " "), "such as 'cart.")
+	})
+}
