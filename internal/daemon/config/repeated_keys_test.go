@@ -44,3 +44,16 @@ func TestAnotherFileOverridesWithoutWarning(t *testing.T) {
 		t.Errorf("%v, %q, %v", c.WebSocketOrigins, c.Warnings, err)
 	}
 }
+
+func TestALaterValueRequiresOCSPAgain(t *testing.T) {
+	for text, want := range map[string]bool{
+		"OCSPAuthentication=OPTIONAL\n OCSPAuthentication=REQUIRED": true,
+		"OCSPCheckExtensions=NO\n OCSPCheckExtensions=YES":          true,
+		"OCSPCheckExtensions=NO\n OCSPAuthentication=REQUIRED":      false,
+		"OCSPAuthentication=WARN\n OCSPCheckExtensions=YES":         false,
+	} {
+		if c, err := readIniText(t, "SSL:\n "+text); err != nil || c.Protections.TLS.CRLForOCSP != want {
+			t.Errorf("%q: %t, %v", text, c.Protections.TLS.CRLForOCSP, err)
+		}
+	}
+}

@@ -21,6 +21,7 @@ import (
 type Protections struct {
 	TLS              tlsconfig.Restrictions
 	ocspOptional     bool
+	ocspUnread       bool
 	ProtectPasswords bool // PasswordProtection=ALWAYS
 	NoPlainPasswords bool // PlainPasswords=NO is written out
 	Access           access.Settings
@@ -37,12 +38,14 @@ var securityKeys = map[string]func(c *Config, v string){
 	"jwks.userclaim":  func(c *Config, v string) { c.lastIssuer().UserClaim = v },
 	"jwks.audience":   func(c *Config, v string) { c.lastIssuer().Audience = v },
 
-	"ssl.httpskeystore":       func(c *Config, v string) { c.HTTPSKeyStore = v },
-	"ssl.allowedcipherspecs":  func(c *Config, v string) { c.Protections.AllowCipherSpecs(v) },
-	"ssl.rfc5280ekuchecks":    func(c *Config, v string) { c.AnyKeyUsage = v != "" && isOff(v) },
-	"ssl.minimumrsakeysize":   setMinimumRSAKeySize,
-	"ssl.ocspauthentication":  func(c *Config, v string) { c.Protections.requireOCSP(!IsOneOf(v, "OPTIONAL", "WARN")) },
-	"ssl.ocspcheckextensions": func(c *Config, v string) { c.Protections.requireOCSP(!isOff(v)) },
+	"ssl.httpskeystore":      func(c *Config, v string) { c.HTTPSKeyStore = v },
+	"ssl.allowedcipherspecs": func(c *Config, v string) { c.Protections.AllowCipherSpecs(v) },
+	"ssl.rfc5280ekuchecks":   func(c *Config, v string) { c.AnyKeyUsage = v != "" && isOff(v) },
+	"ssl.minimumrsakeysize":  setMinimumRSAKeySize,
+	"ssl.ocspauthentication": func(c *Config, v string) {
+		c.Protections.waiveOCSP(IsOneOf(v, "OPTIONAL", "WARN"), c.Protections.ocspUnread)
+	},
+	"ssl.ocspcheckextensions": func(c *Config, v string) { c.Protections.waiveOCSP(c.Protections.ocspOptional, isOff(v)) },
 	"ssl.cdpcheckextensions":  func(c *Config, v string) { c.Protections.TLS.CRLForCDP = !isOff(v) },
 
 	"tcp.securecommsonly": func(c *Config, v string) {
@@ -141,10 +144,10 @@ func (p *Protections) AllowCipherSpecs(list string) {
 	}
 }
 
-// requireOCSP combines two keys, either of which can waive the check.
-func (p *Protections) requireOCSP(required bool) {
-	p.ocspOptional = p.ocspOptional || !required
-	p.TLS.CRLForOCSP = !p.ocspOptional
+// waiveOCSP combines two keys, either of which can waive the check. A later value of a key replaces the earlier one.
+func (p *Protections) waiveOCSP(optional, unread bool) {
+	p.ocspOptional, p.ocspUnread = optional, unread
+	p.TLS.CRLForOCSP = !optional && !unread
 }
 
 // Enforced returns the protections that apply.
