@@ -3,16 +3,16 @@
 package admin
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
-	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// Provider contributes to a status command such as DISPLAY CHSTATUS. Rows map keywords to canonical values. Both
+// Provider contributes to a status command such as DISPLAY CHSTATUS. Rows map keywords to canonical values. Its
 // functions are optional.
 type Provider struct {
 	// Object is the word after DISPLAY.
@@ -20,6 +20,8 @@ type Provider struct {
 	// Rows returns additional rows that match the command's name and that its user may see (Request.List).
 	// WHERE and the choice of attributes are applied afterwards.
 	Rows func(*executor.Request) []map[string]string
+	// Many is Rows for rows that are made one at a time. Its result can be used twice, also after the command has returned.
+	Many func(*executor.Request) iter.Seq[map[string]string]
 	// Amend changes a built-in row.
 	Amend func(*executor.Request, map[string]string)
 	// Values supplies live attributes of a definition, by keyword, given the object's name.
@@ -77,24 +79,4 @@ func Commands(providers ...Provider) []executor.Command {
 		add("DISPLAY", object, (*exec).displayDefs)
 	}
 	return list
-}
-
-// showRows merges the built-in rows with those of the providers. It returns nil if no row is left.
-func (x *exec) showRows(kind attr.Kind, q command.Selection, rows []map[string]string) *attr.Reply {
-	builtin := rows
-	for _, p := range x.providers {
-		if p.Amend != nil {
-			for _, row := range builtin {
-				p.Amend(x.Request, row)
-			}
-		}
-		if p.Rows != nil && !x.provided {
-			rows = append(rows, p.Rows(x.Request)...)
-		}
-	}
-	x.provided = true
-	if x.skip != nil {
-		rows = slices.DeleteFunc(rows, x.skip)
-	}
-	return command.ShowRows(x.c, kind, q, rows)
 }

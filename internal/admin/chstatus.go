@@ -46,17 +46,17 @@ func (x *exec) displayChstatus() *attr.Reply {
 		!whereAllows(x.c.Where, "CHSTATUS", "CHLTYPE", "SVRCONN") {
 		return command.OrElse(x.showRows("CHSTATUS", q, nil), none)
 	}
-	var rows []map[string]string
-	for _, c := range ClientChannels(x.m, x.List(x.c.Name, objdef.ClassChannel)) {
+	rows := rowsFor(ClientChannels(x.m, x.List(x.c.Name, objdef.ClassChannel)), func(c ClientChannel) map[string]string {
 		switch {
 		case c.ChannelInstance == nil && objdef.Blank(conn):
-			rows = append(rows, map[string]string{"CHANNEL": c.Name, "CHLTYPE": "SVRCONN", "CONNAME": "", "CURRENT": "YES",
-				"MCASTAT": "NOT RUNNING", "STATUS": c.Status(), "STOPREQ": "NO", "SUBSTATE": ""})
+			return map[string]string{"CHANNEL": c.Name, "CHLTYPE": "SVRCONN", "CONNAME": "", "CURRENT": "YES",
+				"MCASTAT": "NOT RUNNING", "STATUS": c.Status(), "STOPREQ": "NO", "SUBSTATE": ""}
 		case c.ChannelInstance != nil && (objdef.Blank(conn) || executor.SameHost(conn, c.ConnName)):
-			rows = append(rows, chstatusRow(x.m, c))
+			return chstatusRow(x.m, c)
 		}
-	}
-	return command.OrElse(x.showRows("CHSTATUS", q, rows), none)
+		return nil
+	})
+	return command.OrElse(x.showMany("CHSTATUS", q, rows), none)
 }
 
 // ClientChannel is a running instance of a server-connection channel, or a stopped channel that has none.

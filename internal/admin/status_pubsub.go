@@ -173,9 +173,8 @@ func (x *exec) displaySbstatus() *attr.Reply {
 	durable, _ := x.c.Get("DURABLE")
 	typ, _ := x.c.Get("SUBTYPE")
 	q := command.Select(x.c, []string{"SUB", "SUBID"}, nil)
-	var rows []map[string]string
-	for _, o := range x.List(name, objdef.ClassSub) {
-		var row map[string]string
+	proxies := showsProxies(x.c)
+	rows := rowsFor(x.List(name, objdef.ClassSub), func(o *qmgr.Object) (row map[string]string) {
 		switch s, d := o.Subscription(), o.Def(); {
 		case s != nil:
 			msgs, last, resumed := s.Counters()
@@ -183,15 +182,15 @@ func (x *exec) displaySbstatus() *attr.Reply {
 		case d != nil && d.Name == qmgr.TemplateSub:
 			row = templateStatusRow(d)
 		default:
-			continue
+			return nil
 		}
 		if durable != "" && durable != "ALL" && row["DURABLE"] != durable {
-			continue
+			return nil
 		}
-		if typ != "" && typ != "ALL" && typ != "USER" && row["SUBTYPE"] != typ || row["SUBTYPE"] == "PROXY" && !showsProxies(x.c) {
-			continue
+		if typ != "" && typ != "ALL" && typ != "USER" && row["SUBTYPE"] != typ || row["SUBTYPE"] == "PROXY" && !proxies {
+			return nil
 		}
-		rows = append(rows, row)
-	}
-	return command.OrElse(x.showRows("SBSTATUS", q, rows), command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNoSubStatus, name))
+		return row
+	})
+	return command.OrElse(x.showMany("SBSTATUS", q, rows), command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNoSubStatus, name))
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm/gauge"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
@@ -71,6 +73,9 @@ type daemon struct {
 	socket   *adminSocket
 	security *security
 	startup  *startup
+
+	alarm *alarm.Alarm // nil if the memory is that of another program
+	gauge *gauge.Gauge // nil unless it sets the alarm
 
 	progress store.Progress
 	store    store.Store

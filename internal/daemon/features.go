@@ -60,5 +60,5 @@ func (d *daemon) managerOptions() qmgr.Options {
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
 		Group: group, Version: Version, Listeners: listeners, Services: services, NoAutoStart: d.opt.NoAutoStart,
 		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, Configured: d.startup.configured.Load,
-		NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
+		NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths, Alarm: d.alarm}
 }

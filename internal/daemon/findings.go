@@ -8,7 +8,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
-	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -37,10 +36,7 @@ func (d *daemon) ownFindings(ha *api.NativeHA) []diagnosis.Finding {
 		remedy := "stop the queue manager and run qmgrd check " + d.opt.Name + ", then restore a backup or start with --accept-loss"
 		list = append(list, damageFindings(d.managerFinding(false, "", ""), "the store", remedy, stats.Damaged, stats.Repairs)...)
 	}
-	if !d.opt.Embedded { // otherwise the memory is that of another program
-		list = append(list, d.warned(diagnosis.MemoryLow, memoryWarnings(membudget.Live(), membudget.Held(), membudget.Limit())...)...)
-	}
-	return list
+	return append(list, d.memoryFindings()...)
 }
 
 func (p *process) managerFinding(severe bool, problem, cause string) diagnosis.Finding {
@@ -108,15 +104,6 @@ func damageFindings(about diagnosis.Finding, subject, remedy string, damaged, re
 		list = append(list, f)
 	}
 	return list
-}
-
-// memoryWarnings ignores memory that is merely tight, since spilling is the ordinary answer to a backlog. held includes garbage.
-func memoryWarnings(live, held, budget int64) []string {
-	if live > budget/4*3 || held > budget && live > budget/3 {
-		return []string{fmt.Sprintf("the process uses %d MiB of memory, and its budget is %d MiB; consume messages, run qmgrd topics, "+
-			"or raise the budget", held>>20, budget>>20)}
-	}
-	return nil
 }
 
 // diskCheck is the latest size of the data directory's file system.

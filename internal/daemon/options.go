@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/controller"
@@ -66,6 +67,8 @@ type Options struct {
 	AcceptLoss bool
 	// Embedded leaves the garbage collector to the program that hosts the queue manager.
 	Embedded bool
+	// Alarm, if it is set, replaces the memory alarm of the process with one whose level the caller sets.
+	Alarm *alarm.Alarm
 	// Temporary is nil unless the queue manager is one for tests.
 	Temporary *Temporary
 

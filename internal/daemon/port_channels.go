@@ -42,7 +42,7 @@ func (d *daemon) addPortChannels(f *features, engine qmgr.Component, set *portch
 	executor.In(&f.options).Add(set.Commands()...)
 	executor.In(&f.options).AddChecks(set.Check())
 	f.options.Hooks = append(f.options.Hooks, set.Hook())
-	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Rows: set.StatusRows})
+	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Many: set.StatusRows})
 }
 
 // admitToPortChannels lets the clients of AMQP and MQTT channels in.

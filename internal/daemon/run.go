@@ -34,6 +34,7 @@ func (d *daemon) start(ctx context.Context) {
 		d.runStartupScripts,
 		d.startApplications,
 		d.prepareClients,
+		d.armMemoryAlarm,
 		d.bindEndpoints,
 		d.endTrial,
 	)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 )
 
 func TestBoundRemovesOnlyTheOldestUnusedTopics(t *testing.T) {
@@ -52,18 +54,21 @@ func TestBoundRemovesOnlyTheOldestUnusedTopics(t *testing.T) {
 func TestHardLimitRefusesOnlyWhatCannotBeRemoved(t *testing.T) {
 	const hard = 1 << 20
 	for _, c := range []struct {
-		percent, uncommitted int64
-		life                 time.Duration
-		topics               int
-		want                 string
+		level       alarm.Level
+		limited     bool
+		uncommitted int64
+		life        time.Duration
+		topics      int
+		want        string
 	}{
-		{55, 0, time.Hour, 1000, ""},
-		{55, hard / 10, time.Hour, 1000, "retain "},
-		{62, 0, time.Hour, 1000, "retain "},
-		{70, 0, time.Hour, 1000, "open subscribe retain "},
-		{55, 0, 0, 1000, ""},
-		{70, 0, 0, 1000, "put1 open subscribe retain "},
-		{90, 0, 0, 10, ""},
+		{alarm.Normal, true, 0, time.Hour, 1000, ""},
+		{alarm.Normal, true, hard / 10, time.Hour, 1000, "retain "},
+		{alarm.Full, true, 0, time.Hour, 1000, "retain "},
+		{alarm.Crowded, true, 0, time.Hour, 1000, "open subscribe retain "},
+		{alarm.Crowded, false, 0, time.Hour, 1000, "open subscribe retain "},
+		{alarm.Normal, true, 0, 0, 1000, ""},
+		{alarm.Crowded, true, 0, 0, 1000, "put1 open subscribe retain "},
+		{alarm.Critical, false, 0, 0, 10, ""},
 	} {
 		tr, _ := newTree(t, c.life)
 		for i := range c.topics {
@@ -71,8 +76,9 @@ func TestHardLimitRefusesOnlyWhatCannotBeRemoved(t *testing.T) {
 			must(t, err)
 		}
 		touch(t, tr, "unused")
-		live, got := hard/100*c.percent, ""
-		tr.limit.Limits = Limits{Hard: hard, Live: func() int64 { return live }, Collect: func() { live = 1 }}
+		a, got := new(alarm.Alarm), ""
+		a.Set(alarm.Reading{Level: c.level, Limited: c.limited, Short: true, Limit: hard, Used: hard / 100 * 75, FullAt: hard / 100 * 80})
+		tr.limit.Limits = Limits{Alarm: a}
 		try := func(name string, err error) {
 			if e, ok := errors.AsType[*Error](err); ok && e.RC == RCNoStorage {
 				got += name + " "
@@ -98,7 +104,8 @@ func TestHardLimitRefusesOnlyWhatCannotBeRemoved(t *testing.T) {
 			t.Errorf("%+v: refused %q, %+v", c, got, tr.Pressure())
 		}
 		tr.relieve()
-		subscribe(t, tr, "after/the/collection")
+		a.Set(alarm.Reading{})
+		subscribe(t, tr, "after/the/alarm")
 		must(t, tr.Check())
 	}
 }

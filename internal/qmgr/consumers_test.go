@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,10 +20,10 @@ func TestConsumers(t *testing.T) {
 	other := r.openQ(c, "Q", mqi.MQOO_OUTPUT)
 	step := func(what, conn, handle string) {
 		t.Helper()
-		if rows := r.m.ConnRows(ConnFilter{}); len(rows) != 1 || rows[0]["ASTATE"] != conn {
+		if rows := slices.Collect(r.m.ConnRows(ConnFilter{})); len(rows) != 1 || rows[0]["ASTATE"] != conn {
 			t.Errorf("%s: %v, want ASTATE(%s)", what, rows, conn)
 		}
-		for _, rows := range [][]map[string]string{r.m.handleRows("Q"), r.m.ConnHandleRows(ConnFilter{})} {
+		for _, rows := range [][]map[string]string{r.m.handleRows("Q"), slices.Collect(r.m.ConnHandleRows(ConnFilter{}))} {
 			if len(rows) != 2 || rows[0]["ASTATE"] != handle || rows[1]["ASTATE"] != "NONE" {
 				t.Errorf("%s: %v, want ASTATE(%s)", what, rows, handle)
 			}

@@ -55,7 +55,7 @@ func (m *Manager) noteStore(tx *store.Tx, err error) {
 	d.tell.Store(true)
 	m.opt.Log.Error().Str("amq", "AMQ7463E").Err(err).
 		Msgf("the disk of queue manager %s is full: operations that need space are refused until space is freed. Largest queues: %s",
-			m.opt.Name, largestQueues(m.QueueMetrics(nil)))
+			m.opt.Name, largestQueues(OccupiedQueues(m)))
 }
 
 // DiskFull reports whether a unit of work was refused lately because there is no room on disk, and none that takes room has been

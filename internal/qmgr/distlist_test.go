@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -266,7 +267,7 @@ func TestDistributionListEnds(t *testing.T) {
 		go func() {
 			n := 0
 			for range 50 {
-				n += len(r.m.handleRows("A")) + len(r.m.ConnHandleRows(ConnFilter{}))
+				n += len(r.m.handleRows("A")) + len(slices.Collect(r.m.ConnHandleRows(ConnFilter{})))
 			}
 			looked <- n
 		}()

@@ -52,6 +52,9 @@ func (d *DryRun) Put(ctx context.Context, m *Manager, who auth.Identity, od *mqi
 	p := putting{c: c, op: "MQPUT1", h: h, to: h, md: md, pmo: new(mqi.DefaultPMO()), body: body}
 	rc := p.prepare()
 	if rc == 0 {
+		rc = p.checkMemory()
+	}
+	if rc == 0 {
 		rc = p.stage()
 	}
 	if p.to != nil {

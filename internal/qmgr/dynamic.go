@@ -41,6 +41,9 @@ func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Obj
 	if rc != 0 {
 		return mqi.E(op, od.DynamicQName, rc)
 	}
+	if err := c.mayHold(op, name, deftype != "TEMPDYN"); err != nil {
+		return err
+	}
 	o, err := c.m.createDynamic(c.withActor(ctx, "MQOPEN"), d, name, deftype, c.who)
 	if err != nil {
 		return err

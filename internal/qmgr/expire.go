@@ -73,7 +73,7 @@ func (m *Manager) expireAll() {
 	}
 	slices.SortFunc(due, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })
 	for _, o := range due {
-		defer o.Queue.trim()
+		defer o.Queue.Trim()
 		q, fresh := o.Queue, true
 		if q.shared != nil && q.checkShared() != nil {
 			continue

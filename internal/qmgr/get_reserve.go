@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
@@ -9,7 +10,7 @@ import (
 )
 
 func (g *getting) mustReserve(f *found) bool {
-	return g.c.opt.Reserve != nil && f.size() > cmp.Or(g.c.opt.ReserveAbove, membudget.Large)
+	return g.c.opt.Reserve != nil && f.size() > cmp.Or(g.c.opt.ReserveAbove, membudget.Large())
 }
 
 // reserve waits until the memory budget has room for a large message.
@@ -17,6 +18,9 @@ func (g *getting) reserve(f *found) error {
 	err := g.c.opt.Reserve(f.size())
 	if err == nil || err == ErrHeld {
 		return err
+	}
+	if _, tooLarge := errors.AsType[*membudget.NoRoomError](err); tooLarge {
+		return mqi.Wrap("MQGET", g.q.obj.Name, mqi.MQRC_STORAGE_NOT_AVAILABLE, err)
 	}
 	return g.ended(mqi.MQRC_CONNECTION_BROKEN)
 }

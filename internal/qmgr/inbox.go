@@ -88,6 +88,9 @@ func (t *TopicClient) createInbox(ctx context.Context, box *Inbox) (*Object, err
 	if box.Durable {
 		deftype = "PERMDYN"
 	}
+	if err := t.mayHold("MQOPEN", name, box.Durable); err != nil {
+		return nil, err
+	}
 	return t.m.createDynamic(t.withActor(ctx, "MQTT"), model, name, deftype, auth.Identity{}) // its user gets no authority record
 }
 

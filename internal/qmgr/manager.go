@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
@@ -67,6 +68,8 @@ type Options struct {
 	NoFlowControl bool
 	// NoFastPaths turns off direct handoff, repeated puts, batched publications and the other fast paths of ADR 0004.
 	NoFastPaths bool
+	// Alarm may be nil. It refuses work when the process is near its memory limit.
+	Alarm *alarm.Alarm
 
 	// Changes records changes of definitions, and Trace follows messages. Both may be nil.
 	Changes *changelog.Log
@@ -85,6 +88,8 @@ type Options struct {
 
 // Manager is one queue manager. All exported methods are safe for concurrent use.
 type Manager struct {
+	Alarm *alarm.Alarm // Options.Alarm, which the features share
+
 	opt     Options
 	catalog *catalog.Catalog[*Object]
 
@@ -204,6 +209,7 @@ func newManager(o Options) (*Manager, error) {
 		return nil, fmt.Errorf("qmgr: Store, Clock and Log are required")
 	}
 	m := &Manager{
+		Alarm:     o.Alarm,
 		opt:       o,
 		startedAt: o.Clock.Now(),
 		keyQuota:  index.NewKeyQuota(),

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // MQOPEN, MQPUT and MQPUT1 of topics.
@@ -281,6 +282,7 @@ func (p *putting) stageRetained() mqi.RC {
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied
 	} else if rc := p.c.mayHoldRetained(len(pub.body)); rc != 0 {
+		p.cause = mover.ErrUnitTooLarge
 		return rc
 	}
 	if rc := m.spillRetained(change); rc != 0 {

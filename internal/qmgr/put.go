@@ -3,6 +3,7 @@ package qmgr
 import (
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -31,6 +32,8 @@ type putting struct {
 	attrs *pubsub.Attrs // if it is not nil, admit leaves the topic's attributes there
 
 	attempt *attempt // set for a publication from another queue manager
+
+	cause error // explains a reason code of 2071
 
 	// Set by route.
 	to *handle // h, or the handle that a router chose for this message
@@ -61,7 +64,7 @@ type putting struct {
 func (p *putting) run() error {
 	defer p.c.spillAfterPut()
 	if rc := p.prepare(); rc != 0 {
-		return p.followRefusal(mqi.E(p.op, p.object(), rc))
+		return p.followRefusal(p.failure(rc))
 	}
 	if err := p.send(); err != nil {
 		return p.followRefusal(err)
@@ -81,13 +84,24 @@ func (p *putting) prepare() mqi.RC {
 	return rc
 }
 
+// failure returns the error for a stage's reason code.
+func (p *putting) failure(rc mqi.RC) error {
+	if rc == mqi.MQRC_STORAGE_NOT_AVAILABLE && p.cause == nil {
+		p.cause = &alarm.Error{Reading: p.c.m.Alarm.Last()}
+	}
+	return mqi.Wrap(p.op, p.object(), rc, p.cause)
+}
+
 // send runs the stages that change queues. If one fails or panics, nothing of the put remains.
 func (p *putting) send() error {
 	defer p.release()
 	p.commitEarlierBatch()
 	p.c.awaitedCopy = nil
+	if rc := p.checkMemory(); rc != 0 {
+		return p.failure(rc)
+	}
 	if rc := p.stage(); rc != 0 {
-		return mqi.E(p.op, p.object(), rc)
+		return p.failure(rc)
 	}
 	if u := p.unit; u != nil && p.c.m.opt.Trace.Observed() {
 		p.h.traceSource(p.c).describePuts(u.puts[u.notedPuts:])

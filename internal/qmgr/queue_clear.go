@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
@@ -20,19 +21,24 @@ func (q *Queue) Clear(ctx context.Context) error {
 	by, total := changelog.ActorOf(ctx), 0
 	defer func() { q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total) }()
 	for {
-		n, err := q.clearBatch(by, DiscardLimitOf(ctx))
+		size := clearBatch
+		if membudget.Short() {
+			size /= 10
+			membudget.Brake(0)
+		}
+		n, err := q.clearBatch(by, DiscardLimitOf(ctx), size)
 		total += n
 		if errors.Is(err, backend.ErrTaken) && ctx.Err() == nil { // another member removed one of them
 			continue
 		}
-		if err != nil || n < clearBatch {
+		if err != nil || n < size {
 			return err
 		}
 	}
 }
 
 // clearBatch removes some messages, and says how many.
-func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit) (int, error) {
+func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int) (int, error) {
 	u := &uow{}
 	defer q.m.leftover(u)
 	var rc mqi.RC
@@ -40,7 +46,7 @@ func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit) (int, error)
 	q.under(func() {
 		excess = limit.Check(q.depthLocked())
 		if excess == nil {
-			rc = q.clearSome(u)
+			rc = q.clearSome(u, size)
 		}
 	})
 	if excess != nil {
@@ -64,7 +70,7 @@ func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit) (int, error)
 }
 
 // clearSome takes messages for u, or says why not. Under mu.
-func (q *Queue) clearSome(u *uow) mqi.RC {
+func (q *Queue) clearSome(u *uow, size int) mqi.RC {
 	switch {
 	case q.dead:
 		return mqi.MQRC_Q_DELETED
@@ -78,7 +84,7 @@ func (q *Queue) clearSome(u *uow) mqi.RC {
 			u.get(getRef{q: q, slot: slot, seq: e.Seq, pers: e.Logged()})
 			q.msgs.Take(slot, 0)
 		}
-		return len(u.gets) < clearBatch
+		return len(u.gets) < size
 	})
 	return 0
 }

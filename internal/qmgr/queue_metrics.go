@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"slices"
 	"strings"
 )
@@ -31,8 +32,48 @@ func OccupiedQueues(m *Manager) []QueueMetrics {
 	})
 }
 
+// ReportedQueues is QueueMetrics for a report, which leaves out the least used queues if memory is too short for all.
+func ReportedQueues(m *Manager, wanted func(name string) bool) (queues []QueueMetrics, complete bool) {
+	objs, complete := reportedQueues(m, wanted)
+	return metricsOfEach(m, objs), complete
+}
+
+// reportedQueueBytes is what a queue adds to a report, with its part of the reply.
+const reportedQueueBytes = 1 << 10
+
+func reportedQueues(m *Manager, wanted func(name string) bool) (queues []*Object, complete bool) {
+	queues = localQueues(m, func(q *Queue) bool { return wanted == nil || wanted(q.obj.Name) })
+	rows := m.Alarm.Rows(reportedQueueBytes)
+	if len(queues) <= rows {
+		return queues, true
+	}
+	var deep, occupied, open, idle []*Object
+	for _, o := range queues {
+		list := &idle
+		switch q := o.Queue.activity(); {
+		case q.Depth >= alarm.DeepQueue:
+			list = &deep
+		case q.Depth > 0:
+			list = &occupied
+		case q.In+q.Out > 0:
+			list = &open
+		}
+		if len(*list) < rows {
+			*list = append(*list, o)
+		}
+	}
+	return slices.Concat(deep, occupied, open, idle)[:rows], false
+}
+
+func localQueues(m *Manager, wanted func(*Queue) bool) []*Object {
+	return slices.DeleteFunc(m.catalog.AppendMatching(nil, ClassQueue, ""), func(o *Object) bool { return o.Queue == nil || !wanted(o.Queue) })
+}
+
 func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
-	queues := slices.DeleteFunc(m.catalog.AppendMatching(nil, ClassQueue, ""), func(o *Object) bool { return o.Queue == nil || !wanted(o.Queue) })
+	return metricsOfEach(m, localQueues(m, wanted))
+}
+
+func metricsOfEach(m *Manager, queues []*Object) []QueueMetrics {
 	slices.SortFunc(queues, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })
 	now := m.opt.Clock.Now()
 	all := make([]QueueMetrics, 0, len(queues))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -290,5 +291,5 @@ func (m *Manager) handleRows(queue string) []map[string]string {
 			queues = append(queues, o.Queue)
 		}
 	}
-	return HandleRows(queues)
+	return slices.Collect(HandleRows(queues))
 }

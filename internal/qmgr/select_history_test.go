@@ -158,7 +158,7 @@ func (h *selectorHistory) step() {
 	default:
 		h.clk.Advance(time.Second)
 		for range h.rng.IntN(8) {
-			h.q.trim()
+			h.q.Trim()
 		}
 	}
 }
@@ -336,7 +336,7 @@ func TestAThousandSetsOfNamesStayWithinTheLimit(t *testing.T) {
 			t.Errorf("the tables took %d bytes, and the limit is %d", most, limit)
 		}
 		for range 11 {
-			q.trim()
+			q.Trim()
 		}
 		if used := quotaUsed(r.m); used != 0 || q.selective.Load() {
 			t.Errorf("unused tables still take %d bytes", used)
@@ -402,7 +402,7 @@ func TestConcurrentSelectorsMissNoReply(t *testing.T) {
 				if _, err := putWith(putter, out, fmt.Sprintf("<n dt='i4'>%d</n>", i), 0, func(md *mqi.MD) { md.Feedback = 65536 + n }); err != nil {
 					t.Error(err)
 				}
-				q.trim()
+				q.Trim()
 			}
 		})
 		all.Go(func() {

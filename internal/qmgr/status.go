@@ -3,6 +3,7 @@ package qmgr
 import (
 	"encoding/hex"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sort"
@@ -134,36 +135,45 @@ func applType(o ConnectOptions) string {
 	return "USER" // clients of channels too
 }
 
-// HandleRows are the rows of DISPLAY QSTATUS TYPE(HANDLE) of some queues. It visits each of their connections once.
-func HandleRows(queues []*Queue) []map[string]string {
-	wanted, conns := map[*Queue]bool{}, map[*Conn]bool{}
+// HandleRows are the rows of DISPLAY QSTATUS TYPE(HANDLE) of some queues, in their order. It visits each of their connections once.
+func HandleRows(queues []*Queue) iter.Seq[map[string]string] {
+	handles, conns := map[*Queue][]*handle{}, map[*Conn]bool{}
 	for _, q := range queues {
-		wanted[q] = true
 		q.under(func() {
 			for h := range q.handles {
-				conns[h.conn] = true
+				conns[h.conn], handles[q] = true, nil
 			}
 		})
 	}
-	var out []map[string]string
 	for _, c := range oldestFirst(slices.Collect(maps.Keys(conns))) {
 		for _, h := range c.sortedHandles() {
-			if !wanted[h.queue] {
-				continue
+			if earlier, wanted := handles[h.queue]; wanted {
+				handles[h.queue] = append(earlier, h)
 			}
-			row := c.applRow()
-			row["QUEUE"] = h.queue.obj.Name
-			row["TYPE"] = "HANDLE"
-			row["BROWSE"] = objdef.YesNo(h.browse)
-			row["INPUT"] = h.inputWord()
-			row["INQUIRE"] = objdef.YesNo(h.opts&mqi.MQOO_INQUIRE != 0)
-			row["OUTPUT"] = objdef.YesNo(h.output)
-			row["SET"] = objdef.YesNo(h.opts&mqi.MQOO_SET != 0)
-			row["HSTATE"], row["ASTATE"] = h.state(), h.consumption()
-			out = append(out, row)
 		}
 	}
-	return out
+	return func(yield func(map[string]string) bool) {
+		for _, q := range queues {
+			for _, h := range handles[q] {
+				if !yield(h.queueRow()) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (h *handle) queueRow() map[string]string {
+	row := h.conn.applRow()
+	row["QUEUE"] = h.queue.obj.Name
+	row["TYPE"] = "HANDLE"
+	row["BROWSE"] = objdef.YesNo(h.browse)
+	row["INPUT"] = h.inputWord()
+	row["INQUIRE"] = objdef.YesNo(h.opts&mqi.MQOO_INQUIRE != 0)
+	row["OUTPUT"] = objdef.YesNo(h.output)
+	row["SET"] = objdef.YesNo(h.opts&mqi.MQOO_SET != 0)
+	row["HSTATE"], row["ASTATE"] = h.state(), h.consumption()
+	return row
 }
 
 func (h *handle) inputWord() string {
@@ -185,28 +195,37 @@ func (h *handle) state() string {
 }
 
 // ConnRows are the rows of DISPLAY CONN TYPE(CONN). The filter does not apply to XA branches whose connection has ended.
-func (m *Manager) ConnRows(f ConnFilter) []map[string]string {
-	var out []map[string]string
-	branches := m.xa.branchRows(f)
-	for _, c := range m.conns.chosen(f) {
-		row := c.applRow()
-		c.connNames(row, "CONN")
-		row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
-		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID") + c.opt.ApplName
-		if row["CLIENTID"] = ""; c.opt.ApplType == mqi.MQAT_AMQP || c.opt.topicClient != nil {
-			row["CLIENTID"] = c.opt.ApplName
+func (m *Manager) ConnRows(f ConnFilter) iter.Seq[map[string]string] {
+	return func(yield func(map[string]string) bool) {
+		branches := m.xa.branchRows(f)
+		for _, c := range m.conns.chosen(f) {
+			for _, row := range branches.onConn(c, c.statusRow()) {
+				if !yield(row) {
+					return
+				}
+			}
 		}
-		row["UOWSTATE"], row["UOWSTDA"], row["UOWSTTI"] = "NONE", "", ""
-		row["UOWLOG"], row["UOWLOGDA"], row["UOWLOGTI"] = "", "", ""
-		row["EXTURID"] = row["URID"]
-		if born, ok := c.workSince(); ok {
-			row["UOWSTATE"] = "ACTIVE"
-			row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(born), objdef.MQTime(born)
-		}
-		showLogStart(row, c.persistentSince())
-		out = append(out, branches.onConn(c, row)...)
+		slices.Values(branches.rest())(yield)
 	}
-	return append(out, branches.rest()...)
+}
+
+func (c *Conn) statusRow() map[string]string {
+	row := c.applRow()
+	c.connNames(row, "CONN")
+	row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
+	row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID") + c.opt.ApplName
+	if row["CLIENTID"] = ""; c.opt.ApplType == mqi.MQAT_AMQP || c.opt.topicClient != nil {
+		row["CLIENTID"] = c.opt.ApplName
+	}
+	row["UOWSTATE"], row["UOWSTDA"], row["UOWSTTI"] = "NONE", "", ""
+	row["UOWLOG"], row["UOWLOGDA"], row["UOWLOGTI"] = "", "", ""
+	row["EXTURID"] = row["URID"]
+	if born, ok := c.workSince(); ok {
+		row["UOWSTATE"] = "ACTIVE"
+		row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(born), objdef.MQTime(born)
+	}
+	showLogStart(row, c.persistentSince())
+	return row
 }
 
 // workSince is when the unit of work began, if there is one.
@@ -237,29 +256,35 @@ func (c *Conn) connNames(row map[string]string, typ string) {
 }
 
 // ConnHandleRows are the rows of DISPLAY CONN TYPE(HANDLE): one for each open object.
-func (m *Manager) ConnHandleRows(f ConnFilter) []map[string]string {
-	var out []map[string]string
-	for _, c := range m.conns.chosen(f) {
-		for _, h := range c.sortedHandles() {
-			row := map[string]string{
-				"OBJNAME":  h.name,
-				"OBJTYPE":  objTypeWord(h.objType),
-				"OPENOPTS": strings.Join(mqi.FlagNames("MQOO", h.opts), attr.ListSep),
-				"HSTATE":   h.state(),
-				"READA":    "NO",
-				"ASTATE":   h.consumption(),
-				"QSGDISP":  h.disposition(),
-				"DEST":     "", "DESTQMGR": "", "SUBID": "", "SUBNAME": "", "TOPICSTR": "",
+func (m *Manager) ConnHandleRows(f ConnFilter) iter.Seq[map[string]string] {
+	return func(yield func(map[string]string) bool) {
+		for _, c := range m.conns.chosen(f) {
+			for _, h := range c.sortedHandles() {
+				if !yield(h.connRow()) {
+					return
+				}
 			}
-			h.pubsubNames(row)
-			if h.objType == mqi.MQOT_Q_MGR {
-				row["OBJNAME"] = m.opt.Name
-			}
-			c.connNames(row, "HANDLE")
-			out = append(out, row)
 		}
 	}
-	return out
+}
+
+func (h *handle) connRow() map[string]string {
+	row := map[string]string{
+		"OBJNAME":  h.name,
+		"OBJTYPE":  objTypeWord(h.objType),
+		"OPENOPTS": strings.Join(mqi.FlagNames("MQOO", h.opts), attr.ListSep),
+		"HSTATE":   h.state(),
+		"READA":    "NO",
+		"ASTATE":   h.consumption(),
+		"QSGDISP":  h.disposition(),
+		"DEST":     "", "DESTQMGR": "", "SUBID": "", "SUBNAME": "", "TOPICSTR": "",
+	}
+	h.pubsubNames(row)
+	if h.objType == mqi.MQOT_Q_MGR {
+		row["OBJNAME"] = h.conn.m.opt.Name
+	}
+	h.conn.connNames(row, "HANDLE")
+	return row
 }
 
 func objTypeWord(t int32) string {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -78,6 +80,11 @@ func (subs *Subscriptions) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n i
 	search := subs.retain.Search(s.Filter())
 	defer search.Close()
 	for r := search.Next(); r != nil; r = search.Next() {
+		membudget.BrakeSometimes()
+		if n >= alarm.DeepQueue && subs.m.Alarm.Check(alarm.RetainedCopy) != nil {
+			r.Free()
+			return n, mqi.MQRC_STORAGE_NOT_AVAILABLE
+		}
 		got, rc := copies.putRetained(s, r, upTo)
 		if rc == 0 {
 			subs.storeEarly(u)

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -169,7 +170,7 @@ func TestConnectionRows(t *testing.T) {
 	}
 	h := r.openQ(c, "Q", mqi.MQOO_INPUT_EXCLUSIVE|mqi.MQOO_OUTPUT)
 	r.put(c, h, "x", mqi.MQPMO_SYNCPOINT)
-	rows := r.m.ConnRows(ConnFilter{})
+	rows := slices.Collect(r.m.ConnRows(ConnFilter{}))
 	row := rows[1]
 	if len(rows) != 2 || row["CONN"] != fmt.Sprintf("%X", id[16:]) || row["EXTCONN"] != fmt.Sprintf("%X", id[:16]) ||
 		row["UOWSTATE"] != "ACTIVE" || row["QMURID"] == rows[0]["QMURID"] || row["CHANNEL"] != "DEV.CHL" || row["USERID"] != "alice" ||
@@ -181,7 +182,7 @@ func TestConnectionRows(t *testing.T) {
 		hs[0]["APPLTAG"] != "prog" || hs[0]["HSTATE"] != "INACTIVE" {
 		t.Errorf("handles %v", hs)
 	}
-	if ch := r.m.ConnHandleRows(ConnFilter{}); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
+	if ch := slices.Collect(r.m.ConnHandleRows(ConnFilter{})); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
 		t.Errorf("connection's handles %v", ch)
 	}
 	wantRC(t, r.m.conns.Stop("", "0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"path"
+	"slices"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -137,7 +138,7 @@ func TestLookingOnRefusesNoVerb(t *testing.T) {
 				return
 			default:
 				r.m.handleRows("Q")
-				r.m.ConnHandleRows(ConnFilter{})
+				_ = slices.Collect(r.m.ConnHandleRows(ConnFilter{}))
 			}
 		}
 	}()

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -345,7 +346,7 @@ func TestXADisplay(t *testing.T) {
 	x := xid("1")
 	row := func() map[string]string {
 		t.Helper()
-		for _, row := range r.m.ConnRows(ConnFilter{}) {
+		for row := range r.m.ConnRows(ConnFilter{}) {
 			if row["URTYPE"] == "XA" {
 				return row
 			}
@@ -474,7 +475,7 @@ func TestXARace(t *testing.T) {
 				case 2:
 					c.XARollback(bg, x)
 				}
-				r.m.ConnRows(ConnFilter{})
+				_ = slices.Collect(r.m.ConnRows(ConnFilter{}))
 				c.Break()
 			}
 		}()

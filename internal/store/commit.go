@@ -25,6 +25,7 @@ func (s *logStore) commitBatch(batch []*unit) {
 // commitUnits is commitBatch. When a unit that is not a producer finds no room it is handed back, with those behind it, unless
 // last is set: a checkpoint may help.
 func (s *logStore) commitUnits(batch []*unit, last bool) (again []*unit) {
+	s.awaitSmallDelta()
 	logFull := s.awaitRoom()
 	results := make([]error, len(batch))
 	var charged space.Cost
@@ -103,7 +104,7 @@ func (s *logStore) commitUnits(batch []*unit, last bool) (again []*unit) {
 // checkpointIsDue is called by the committer, or under ck.mu.
 func (s *logStore) checkpointIsDue() bool {
 	unlogged, _ := s.delta.unlogged()
-	return s.written.Load()-s.ck.writtenAt+uint64(unlogged) >= uint64(s.opt.CheckpointBytes)
+	return s.written.Load()-s.ck.writtenAt+uint64(unlogged) >= uint64(s.opt.CheckpointBytes) || s.delta.currentRecords() >= maxRecords()/2
 }
 
 // unloggedSegments is how much longer the log would be without patches. After a suspension of checkpoints, it is not counted until

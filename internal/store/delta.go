@@ -38,6 +38,7 @@ type generation struct {
 	messages int64
 	changes  int64 // table entries and replaced headers; each change counts
 	changed  int64 // their bytes
+	removals int64 // tombstones of messages and table entries
 	copied   int64 // bytes of headers and of bodies that are not pinnable
 	pinnable int64 // bytes of long or shared bodies, once for each message
 	short    int64 // bytes of the copied bodies that may be pinned instead; see choosePins
@@ -85,6 +86,7 @@ func (g *generation) apply(o *logOp) {
 		delete(gq.heads, o.s)
 		if !mine || g.recovered {
 			gq.removed[o.s] = struct{}{}
+			g.removals++
 		}
 	case opHead:
 		gq := g.queue(o.q)
@@ -112,6 +114,8 @@ func (g *generation) apply(o *logOp) {
 		tab.set(o.key, genEntry{o.b, o.kind == opUnset})
 		if o.kind == opSet {
 			g.countChange(int64(len(o.key)) + int64(o.b.n))
+		} else {
+			g.removals++
 		}
 	}
 }

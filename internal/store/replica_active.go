@@ -114,6 +114,7 @@ func (a *activeStore) adaptJoinDelay(took time.Duration) {
 // admitBatch refuses the units of work for which a majority that includes this instance has no space. It returns the others, and
 // their cost for the caller to settle.
 func (a *activeStore) admitBatch(batch []*unit) (admitted []*unit, charged space.Cost) {
+	a.awaitSmallDelta()
 	var logFull error
 	if slices.ContainsFunc(batch, func(u *unit) bool { return !addsNothing(u.tx) }) {
 		logFull = a.rep.awaitShortLog(a.opt.LogSegments)

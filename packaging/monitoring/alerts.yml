@@ -93,6 +93,12 @@ groups:
         annotations:
           summary: "Messages are not leaving {{ $labels.queue }} on {{ $labels.qmgr }}"
           remedy: qmgrd help TransmissionQueueStalled
+      - alert: MemoryAlarm
+        expr: qmgrd_memory_level > 0 or increase(qmgrd_memory_refusals_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.qmgr }} is near its memory limit, and refuses work"
+          remedy: qmgrd help MemoryAlarm
       - alert: TopicBranchGrowing
         expr: >-
           qmgrd_topic_branch_nodes - min_over_time(qmgrd_topic_branch_nodes[1d]) > 100000

@@ -12,6 +12,8 @@ tests:
       - {series: 'ibmmq_queue_oldest_message_age{queue="Q",usage="NORMAL"}', values: 200+0x10}
       - {series: 'ibmmq_queue_oldest_message_age{queue="X",usage="XMITQ"}', values: 1+0x10}
       - {series: 'qmgrd_topic_branch_nodes{branch="b"}', values: 900000+500x10}
+      - {series: 'qmgrd_memory_level', values: 0+0x10}
+      - {series: 'qmgrd_memory_refusals_total', values: 3+0x10}
       - {series: 'qmgrd_topic_removed_early_total', values: 7+0x10}
       - {series: 'qmgrd_topic_refusals_total', values: 3+0x10}
       - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 0+0x10}
@@ -134,6 +136,7 @@ tests:
       - {series: 'qmgrd_store_space_for_puts_bytes', values: 10+0x10}
       - {series: 'qmgrd_store_space_warning_bytes', values: 20+0x10}
       - {series: 'qmgrd_topic_branch_nodes{branch="b"}', values: 0+50000x10}
+      - {series: 'qmgrd_memory_level', values: 1+0x10}
       - {series: 'qmgrd_topic_removed_early_total', values: 0+7x10}
       - {series: 'qmgrd_topic_refusals_total', values: 3+0x10}
       - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 1+0x10}
@@ -178,6 +181,7 @@ tests:
           - {labels: '{alertname="QueueNearSizeLimit"}', value: 1}
           - {labels: '{alertname="MessagesWaiting"}', value: 1}
           - {labels: '{alertname="TransmissionQueueStalled"}', value: 1}
+          - {labels: '{alertname="MemoryAlarm"}', value: 1}
           - {labels: '{alertname="TopicBranchGrowing"}', value: 1}
           - {labels: '{alertname="TopicTreeAtLimit"}', value: 1}
           - {labels: '{alertname="DeadLetters"}', value: 1}

@@ -63,14 +63,17 @@ const (
 	AwaitingReplies = "Awaiting replies"
 	TimedOut        = "Timed out"
 
-	diskFull       = "Disk full"
-	diskNearlyFull = "Disk nearly full"
-	DamagedData    = "Damaged data"
-	DataRepaired   = "Data repaired"
-	MemoryLow      = "Memory low"
-	Quiescing      = "Quiescing"
-	NoController   = "No amqzxma0"
-	Rehearsal      = "Rehearsal"
+	diskFull           = "Disk full"
+	diskNearlyFull     = "Disk nearly full"
+	DamagedData        = "Damaged data"
+	DataRepaired       = "Data repaired"
+	MemoryLow          = "Memory low"
+	MemoryAlarm        = "Memory " // and the level
+	MemoryWasShort     = "Memory was short"
+	MemoryLimitUnknown = "Memory limit unknown"
+	Quiescing          = "Quiescing"
+	NoController       = "No amqzxma0"
+	Rehearsal          = "Rehearsal"
 
 	ExpiresSoon          = "Expires soon"
 	NotValid             = "Not valid"
@@ -142,7 +145,7 @@ var problems = []remedy{
 	{"the-queue-manager-is-down", nil, names{"QueueManagerDown", "QueueManagerGone"}},
 	{"the-disk-is-filling", names{diskNearlyFull, diskFull}, names{"DiskNearlyFull", "LittleSpaceForPuts"}},
 	{"data-is-damaged", names{DamagedData, DataRepaired}, names{"DataDamaged", "DataRepaired"}},
-	{"memory-is-low", names{MemoryLow}, nil},
+	{"memory-is-low", names{MemoryLow, MemoryAlarm, MemoryWasShort, MemoryLimitUnknown, refusedWith + "2071"}, names{"MemoryAlarm"}},
 	{"a-stop-waits", names{Quiescing}, nil},
 	{"amqzxma0-does-not-run", names{NoController}, nil},
 	{"this-is-a-rehearsal", names{Rehearsal}, nil},

@@ -3,7 +3,6 @@ package diff_test
 import (
 	"bytes"
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	exporter "github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
@@ -39,21 +39,29 @@ func BenchmarkPredictOwnExport(b *testing.B) {
 	}
 }
 
-func TestPredictionStaysWithinTheMemoryBudget(t *testing.T) {
-	_, service, scripts := withSubscriptions(t, 300)
-	runtime.GC() // measures the live heap
-	// The checks are before and in each of the two runs.
-	for failing := 1; failing <= 5; failing++ {
-		checks := 0
-		service.MemoryLimit = func() int64 {
-			if checks++; checks == failing {
-				return 0
+func TestPredictionEndsWhenMemoryGetsFull(t *testing.T) {
+	m, service, scripts := withSubscriptions(t, 300)
+	predict := func(fullAtCheck int) (checks int, err error) {
+		m.Alarm = new(alarm.Alarm)
+		m.Alarm.Brake = func() {
+			if checks++; checks == fullAtCheck {
+				m.Alarm.Set(alarm.Reading{Level: alarm.Full, Limited: true})
 			}
-			return 1 << 40
 		}
-		_, err := service.Predict(t.Context(), auth.System("root"), scripts)
-		if refused := err != nil && strings.Contains(err.Error(), "memory budget"); refused != (failing < 5) || !refused && err != nil {
-			t.Errorf("no memory at check %d: %v", failing, err)
+		_, err = service.Predict(t.Context(), auth.System("root"), scripts)
+		return checks, err
+	}
+	all, err := predict(0)
+	if err != nil || all < 4 {
+		t.Fatalf("%d checks: %v", all, err)
+	}
+	for _, check := range []int{1, all / 2, all} { // in each of the two runs
+		if _, err := predict(check); err == nil || !strings.Contains(err.Error(), "does not fit") {
+			t.Errorf("no memory at check %d: %v", check, err)
 		}
+	}
+	m.Alarm.Set(alarm.Reading{Limited: true, Limit: 1 << 20, FullAt: 100 << 10})
+	if _, err := service.Predict(t.Context(), auth.System("root"), scripts); err == nil {
+		t.Error("the definitions were copied without room for them")
 	}
 }

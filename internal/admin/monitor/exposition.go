@@ -59,13 +59,15 @@ type scrape struct {
 	encoder encoder
 	chosen  Selection // of topics
 
-	truncated bool // maxRows was exceeded
+	rows      int  // maxRows, or fewer if memory is short
+	truncated bool // objects were left out
 }
 
 // WriteMetrics writes the metrics of queues, channels, topics and subscriptions.
 func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) error {
 	out := bufio.NewWriterSize(w, 64<<10) // keeps the first write error for Flush
 	s := &scrape{ctx: ctx, manager: m, now: m.Clock().Now(), encoder: textEncoder{out}, chosen: o.Topics}
+	s.rows = min(maxRows, m.Alarm.Rows(rowBytes))
 	if o.Protobuf {
 		s.encoder = protobufEncoder{out}
 	}

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -18,13 +17,9 @@ func (s *scrape) writeQueues(selected Selection) {
 	}
 	// Dead letters are always reported, so that a selection does not silence their alert.
 	deadName := s.manager.QmgrDef().Get("DEADQ")
-	queues := s.manager.QueueMetrics(func(name string) bool { return name == deadName || selected.Has(name) })
-	var dead []queue
-	if i := slices.IndexFunc(queues, func(q queue) bool { return q.Name == deadName }); i >= 0 {
-		if dead = []queue{queues[i]}; !selected.Has(deadName) {
-			queues = slices.Delete(queues, i, i+1)
-		}
-	}
+	dead := s.manager.QueueMetrics(func(name string) bool { return name == deadName })
+	queues, complete := qmgr.ReportedQueues(s.manager, selected.Has)
+	s.truncated = s.truncated || !complete
 	writeFamilies(s, queues, labels, []metric[queue]{
 		{"ibmmq_queue_depth", gauge, "Messages on the queue.", func(q *queue) int64 { return int64(q.Depth) }},
 		{"ibmmq_queue_attribute_max_depth", gauge, "MAXDEPTH of the queue.", func(q *queue) int64 { return int64(q.Max) }},

@@ -13,6 +13,9 @@ import (
 // maxRows limits the topics, publishers and subscriptions in a scrape, because applications can create millions.
 const maxRows = 10_000
 
+// rowBytes is the memory that one of them takes during a scrape.
+const rowBytes = 1 << 10
+
 // topic is the sum of the status rows of one topic string.
 type topic struct {
 	name                              string
@@ -45,7 +48,7 @@ func (s *scrape) writeTopics() {
 // topics sums up to maxRows rows of DISPLAY TPSTATUS('#') by topic string.
 func (s *scrape) topics(typ pubsub.StatusType) []topic {
 	// The order only matters when rows are left out.
-	if _, subscriptions := s.manager.TreeCounts(); typ == pubsub.StatusPub || typ == pubsub.StatusOwnSub && subscriptions <= maxRows {
+	if _, subscriptions := s.manager.TreeCounts(); typ == pubsub.StatusPub || typ == pubsub.StatusOwnSub && subscriptions <= s.rows {
 		if topics, complete := s.sumTopics(typ, pubsub.Page{AnyOrder: true}); complete {
 			slices.SortFunc(topics, func(a, b topic) int { return strings.Compare(a.name, b.name) })
 			return topics
@@ -63,7 +66,7 @@ func (s *scrape) sumTopics(typ pubsub.StatusType, page pubsub.Page) (topics []to
 	for !page.Done() && s.ctx.Err() == nil {
 		rows, page = s.manager.TopicStatus(filter, typ, page)
 		for i := range rows {
-			if count++; count > maxRows {
+			if count++; count > s.rows {
 				return topics, false
 			}
 			name := validText(rows[i].Topic)
@@ -98,8 +101,8 @@ func (s *scrape) writeSubscriptions() {
 		sub := o.Subscription()
 		return sub != nil && !s.chosen.Has(sub.Topic)
 	})
-	if len(objects) > maxRows {
-		objects, s.truncated = objects[:maxRows], true
+	if len(objects) > s.rows {
+		objects, s.truncated = objects[:s.rows], true
 	}
 	var all []subscription
 	for _, o := range objects {

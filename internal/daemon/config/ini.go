@@ -17,15 +17,16 @@ import (
 
 // Config is qm.ini. Flags of qmgrd start win over it.
 type Config struct {
-	AdminGroup   string            // AdminSocket: Group — its members are administrators and may open the socket
-	SegmentSize  int64             // Log: SegmentSize
-	MemoryLimit  int64             // Store: MemoryLimit — of nonpersistent messages held in memory
-	ErrorLogSize int64             // ErrorLog: MaxSize — bytes of AMQERR01.LOG
-	HeapLimit    int64             // Process: HeapLimit — soft limit of the Go heap, 0 = none
-	LowLatency   bool              // Process: LowLatency=YES — no processor sleeps while clients send much
-	Rehearsal    bool              // Process: Rehearsal=YES
-	Inserts      map[string]string // Variables: any key, AutoCluster: ClusterName — values of +WORD+ in commands
-	Warnings     []string
+	AdminGroup    string            // AdminSocket: Group — its members are administrators and may open the socket
+	SegmentSize   int64             // Log: SegmentSize
+	MemoryLimit   int64             // Store: MemoryLimit — of nonpersistent messages held in memory
+	ErrorLogSize  int64             // ErrorLog: MaxSize — bytes of AMQERR01.LOG
+	HeapLimit     int64             // Process: HeapLimit — soft limit of the Go heap, 0 = none
+	NoMemoryAlarm bool              // Process: MemoryAlarm=NO
+	LowLatency    bool              // Process: LowLatency=YES — no processor sleeps while clients send much
+	Rehearsal     bool              // Process: Rehearsal=YES
+	Inserts       map[string]string // Variables: any key, AutoCluster: ClusterName — values of +WORD+ in commands
+	Warnings      []string
 
 	AutoCluster cluster.AutoCluster
 	NativeHA    nativeha.Config
@@ -115,8 +116,9 @@ var iniKeys = map[string]func(c *Config, v string) error{
 
 	"tuningparameters.filelockheartbeatlen": secondsKey(func(c *Config) *time.Duration { return &c.LockHeartbeat }, 60),
 
-	"process.lowlatency": yesNoKey(func(c *Config) *bool { return &c.LowLatency }),
-	"process.rehearsal":  yesNoKey(func(c *Config) *bool { return &c.Rehearsal }),
+	"process.lowlatency":  yesNoKey(func(c *Config) *bool { return &c.LowLatency }),
+	"process.memoryalarm": offKey(func(c *Config) *bool { return &c.NoMemoryAlarm }),
+	"process.rehearsal":   yesNoKey(func(c *Config) *bool { return &c.Rehearsal }),
 
 	"nativeharecoverygroup.loglimit": sizeKey(func(c *Config) *int64 { return &c.NativeHA.LogLimit }, 1<<20, 1<<40),
 }
@@ -227,6 +229,8 @@ Channels:
 #Process:
 #   ; soft heap limit; garbage collection runs more often near it
 #   HeapLimit=512M
+#   ; NO: run up to the memory limit, where the system kills the queue manager
+#   MemoryAlarm=YES
 #   ; YES: keep CPUs out of idle states under heavy client traffic (start --low-latency)
 #   LowLatency=NO
 `

@@ -19,7 +19,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
-	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
@@ -131,7 +130,6 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	files := vfs.OS()
 	if o.Standalone {
 		files = vfs.Unsynced()
-		membudget.FollowHost() // the process is its own
 	}
 	if _, err := qmdir.Create(ctx, qmdir.CreateOptions{DataDir: s.Data, Name: s.QueueManager, SegmentSize: segmentSize, FS: files}); err != nil {
 		return err

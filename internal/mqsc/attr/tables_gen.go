@@ -4304,6 +4304,7 @@ var messages = [...]messageRow{
 	{"AMQ8218E", "Insert %1 in %2 has no value here: %3."},
 	{"AMQ8219I", "Command server status: %1"},
 	{"AMQ8220I", "Queue manager reset."},
+	{"AMQ8221E", "The command is refused, because %1."},
 	{"AMQ8226E", "Channel %1 already exists: use REPLACE or another name."},
 	{"AMQ8227E", "Channel %1 not found."},
 	{"AMQ8276I", "Display Connection details."},

@@ -21,6 +21,7 @@ const (
 	MsgConnameNeeded    = "AMQ8214E" // channel type
 	MsgXmitqNeeded      = "AMQ8215E" // channel type
 	MsgNoInsert         = "AMQ8218E" // insert, where, what to do
+	MsgNoMemory         = "AMQ8221E" // level and remedy
 	MsgChannelExists    = "AMQ8226E" // channel
 	MsgChannelNotFound  = "AMQ8227E" // channel
 	MsgNoConnection     = "AMQ8277E" // connection

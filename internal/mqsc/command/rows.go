@@ -1,6 +1,7 @@
 package command
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -55,35 +56,43 @@ func (q *Selection) Wants(name string) bool {
 // ShowRows answers a status DISPLAY. vals holds what a row has by keyword: what is absent is not shown, what is blank
 // is shown blank. It returns nil when WHERE leaves nothing.
 func ShowRows(c *attr.Command, kind attr.Kind, q Selection, rows []map[string]string) *attr.Reply {
-	s, ok := attr.SchemaOf(kind)
-	if !ok {
-		return nil
-	}
-	id := RowID(c)
-	var out []attr.Row
-	items := make([]attr.Item, 0, 64) // each row gets a copy of the right length
-	for _, vals := range rows {
-		if f := c.Where; f != nil {
-			v, ok := vals[f.Key]
-			a, known := s.Lookup(f.Key)
-			if !ok || !known || !FilterMatches(f, a, v) {
-				continue
-			}
-		}
-		items = items[:0]
-		for i := range s.Attrs {
-			a := &s.Attrs[i]
-			v, ok := vals[a.Name]
-			if ok && (a.Positional || q.Wants(a.Name)) {
-				items = append(items, attr.Item{Key: a.Name, Val: v, Attr: a})
-			}
-		}
-		out = append(out, attr.Row{ID: id, Items: slices.Clone(items)})
-	}
+	out := slices.Collect(Rows(c, kind, q, slices.Values(rows)))
 	if len(out) == 0 {
 		return nil
 	}
 	return RowsReply(out)
+}
+
+// Rows is ShowRows for one row at a time.
+func Rows(c *attr.Command, kind attr.Kind, q Selection, rows iter.Seq[map[string]string]) iter.Seq[attr.Row] {
+	return func(yield func(attr.Row) bool) {
+		s, ok := attr.SchemaOf(kind)
+		if !ok {
+			return
+		}
+		id := RowID(c)
+		items := make([]attr.Item, 0, 64) // each row gets a copy of the right length
+		for vals := range rows {
+			if f := c.Where; f != nil {
+				v, ok := vals[f.Key]
+				a, known := s.Lookup(f.Key)
+				if !ok || !known || !FilterMatches(f, a, v) {
+					continue
+				}
+			}
+			items = items[:0]
+			for i := range s.Attrs {
+				a := &s.Attrs[i]
+				v, ok := vals[a.Name]
+				if ok && (a.Positional || q.Wants(a.Name)) {
+					items = append(items, attr.Item{Key: a.Name, Val: v, Attr: a})
+				}
+			}
+			if !yield(attr.Row{ID: id, Items: slices.Clone(items)}) {
+				return
+			}
+		}
+	}
 }
 
 // OrElse gives the reply, or the refusal when nothing was found.

@@ -37,7 +37,8 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		return r.deadLetter(ctx, m, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, fast) // its report option discards it
 	}
 	for retries := 0; ; {
-		t, why := r.put(ctx, m, fast)
+		t, err := r.put(ctx, m, fast)
+		why := mover.Reason(err)
 		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}
 		if why == 0 {
 			r.blockages.Accepted(to)
@@ -45,7 +46,7 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		}
 		failed := r.conn.FailedPut(to, why, len(m.Body))
 		uncommitted := t != nil && t.uncommitted || failed.Uncommitted > 0 && r.open.Messages > 0
-		switch class := mover.Classify(why); {
+		switch class := mover.ClassOf(err); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case class == mover.Interrupted && !fast:
@@ -119,18 +120,19 @@ func (r *receiver) pause(ctx context.Context) error {
 	}
 }
 
-func (r *receiver) put(ctx context.Context, m *Message, fast bool) (*target, mqi.RC) {
+func (r *receiver) put(ctx context.Context, m *Message, fast bool) (*target, error) {
 	t, err := r.target(ctx, m)
 	if err != nil {
-		return nil, mover.Reason(err)
+		return nil, err
 	}
-	why := mover.Reason(mover.Put(ctx, r.conn, t.handle, m.MD, m.Body, mover.PutOptions{NoSyncpoint: fast}))
+	err = mover.Put(ctx, r.conn, t.handle, m.MD, m.Body, mover.PutOptions{NoSyncpoint: fast})
+	why := mover.Reason(err)
 	if why == mqi.MQRC_OBJECT_CHANGED { // resolve the name again
 		r.closeTargets(ctx)
 		return r.put(ctx, m, fast)
 	}
 	t.uncommitted = t.uncommitted || why == 0 && !fast
-	return t, why
+	return t, err
 }
 
 // openArguments returns the descriptor and options with which a message's queue is opened.

@@ -13,7 +13,7 @@ import (
 
 // queueMessage adds a message to the output. A large one is left to sendSpooled.
 func (s *sender) queueMessage(f *frame.Frame) error {
-	if len(f.Data) <= membudget.Large {
+	if len(f.Data) <= membudget.Large() {
 		s.memory.Release()
 		return s.link.queue(f)
 	}
@@ -60,7 +60,7 @@ func (s *session) awaitSpace(ctx context.Context, arriving *spool.Spool) error {
 
 // pauseWith is pause without the reservation, which the consumer of a full queue may need.
 func (r *receiver) pauseWith(ctx context.Context, m *Message) (err error) {
-	if len(m.Body) <= membudget.Large {
+	if len(m.Body) <= membudget.Large() {
 		r.memory.Release()
 		return r.pause(ctx)
 	}

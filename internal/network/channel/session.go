@@ -125,6 +125,7 @@ func (s *session) run(a *agent) (err error) {
 	a.update(func(st *status) { st.endpoint, st.session, st.progress = s.endpoint, s, progress{} })
 	defer a.update(func(st *status) { st.session, st.open = nil, batchMark{} })
 	defer s.memory.Release()
+	s.memory.Patient = true
 	reserve := func(n int) error { return s.memory.Reserve(ctx, n) }
 	s.link.in.Spiller, s.link.in.Reserve = s.e.opt.Spiller, reserve
 	defer s.overflow.Release()

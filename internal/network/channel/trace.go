@@ -97,8 +97,8 @@ func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) err
 	od, options := r.openArguments(m)
 	t = r.e.traceHop(ctx, r.conn, od, options, m.MD, t, r.name)
 	why := tracer.Report(ctx, r.e.qm, m.MD, t, func(h xmitq.Header, data []byte) mqi.RC {
-		_, why := r.put(ctx, &Message{h, data}, true)
-		return why
+		_, err := r.put(ctx, &Message{h, data}, true)
+		return mover.Reason(err)
 	})
 	if why != 0 {
 		remedy := "Define a route back to it"

@@ -58,7 +58,7 @@ func (in *instance) worthTrying() bool {
 // instances returns the local application instances by name.
 func (s *Service) instances() map[string][]*instance {
 	rows := map[string]attributes{}
-	for _, row := range s.qm.ConnRows(qmgr.ConnFilter{}) {
+	for row := range s.qm.ConnRows(qmgr.ConnFilter{}) {
 		rows[row["EXTCONN"]+row["CONN"]] = row
 	}
 	out := map[string][]*instance{}

@@ -38,11 +38,12 @@ func (s *Service) connect() (*session, error) { return s.connectAs(&session{ctx:
 // connectToMove returns a session that waits for memory before it reads a large message. It must not be used in an update.
 func (s *Service) connectToMove(ctx context.Context) (*session, error) {
 	c := &session{ctx: ctx}
+	c.memory.Patient = true
 	return s.connectAs(c, func(n int) error { return c.memory.Reserve(ctx, n) })
 }
 
 func (s *Service) connectAs(c *session, reserve func(int) error) (_ *session, err error) {
-	options := qmgr.ConnectOptions{ApplName: applName, ApplType: mqi.MQAT_QMGR, Internal: true, Reserve: reserve}
+	options := qmgr.ConnectOptions{ApplName: applName, ApplType: mqi.MQAT_QMGR, Internal: true, Essential: true, Reserve: reserve}
 	if c.Conn, err = s.qm.Connect(s.ctx, auth.System(s.opt.User), options); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
@@ -22,6 +23,11 @@ func (e *Engine) controlReader() *reader {
 }
 
 func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
+	if d.Update != nil && len(d.Update.Add) > 0 { // it waits as late as possible, because its subscribers already count on it
+		if err := e.m.Alarm.Check(alarm.AdminResource); err != nil {
+			return mqi.Wrap("add proxy subscriptions", d.From, mqi.MQRC_STORAGE_NOT_AVAILABLE, err)
+		}
+	}
 	e.turn.Lock()
 	defer e.turn.Unlock()
 	if d.From == e.m.Name() {

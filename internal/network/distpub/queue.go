@@ -22,9 +22,10 @@ type systemQueues struct {
 	putStatus map[string]mqi.RC // as last logged
 }
 
-func (q *systemQueues) connect(ctx context.Context, reserve func(int) error, waitsFor func(mover.FailedPut) bool) (*qmgr.Conn, error) {
-	return q.m.Connect(ctx, q.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
-		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true, Reserve: reserve, WaitsFor: waitsFor})
+// connect completes the options.
+func (q *systemQueues) connect(ctx context.Context, o qmgr.ConnectOptions) (*qmgr.Conn, error) {
+	o.ApplName, o.ApplType, o.ApplDesc, o.PID, o.Internal = "qmgrd pubsub", mqi.MQAT_QMGR, "Distributed publish/subscribe", os.Getpid(), true
+	return q.m.Connect(ctx, q.identity, o)
 }
 
 // transact runs work as one unit of work. The caller holds the turn.
@@ -33,7 +34,7 @@ func (q *systemQueues) transact(ctx context.Context, work func(*qmgr.Conn) error
 		q.conn = nil
 	}
 	if q.conn == nil {
-		if q.conn, err = q.connect(ctx, nil, nil); err != nil {
+		if q.conn, err = q.connect(ctx, qmgr.ConnectOptions{Essential: true}); err != nil {
 			return err
 		}
 	}

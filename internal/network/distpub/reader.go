@@ -127,7 +127,9 @@ func (r *reader) run(ctx context.Context) {
 // serve returns when the queue or the connection fails, or ctx ends.
 func (r *reader) serve(ctx context.Context) error {
 	waitsFor := func(f mover.FailedPut) bool { return r.blockages.Waits(f, r.clock.Now()) }
-	conn, err := r.queues.connect(ctx, func(n int) error { return r.memory.Reserve(ctx, n) }, waitsFor)
+	r.memory.Patient = true
+	conn, err := r.queues.connect(ctx, qmgr.ConnectOptions{Reserve: func(n int) error { return r.memory.Reserve(ctx, n) }, WaitsFor: waitsFor,
+		Essential: r.queue != qmgr.PublicationQueue})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package index
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -81,7 +82,8 @@ func (s *slab) release(slot uint32) {
 	}
 }
 
-// trim frees the empty chunks and the unused end of the first one, if that halves the slab. It reports whether it did.
+// trim frees the empty chunks and the unused end of the first one, if that halves the slab. When memory is short, a
+// sixteenth suffices, however long it takes. It reports whether it did.
 func (s *slab) trim() bool {
 	have, need, last := 0, 0, -1
 	for i, c := range s.chunks {
@@ -90,7 +92,8 @@ func (s *slab) trim() bool {
 			need, last = need+s.needed(i), i
 		}
 	}
-	if have <= minChunk || need > have/2 || need > maxTrimChunks*chunkSize {
+	urgent := membudget.Short() && have-need >= max(have/16, chunkSize)
+	if !urgent && (have <= minChunk || need > have/2 || need > maxTrimChunks*chunkSize) {
 		return false
 	}
 	s.chunks, s.free = append([]chunk(nil), s.chunks[:last+1]...), 0

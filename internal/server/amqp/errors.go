@@ -18,6 +18,7 @@ var conditions = map[mqi.RC]string{
 	mqi.MQRC_IDENTITY_MISMATCH:       codec.UnauthorizedAccess,
 	mqi.MQRC_Q_FULL:                  codec.ResourceLimitExceeded,
 	mqi.MQRC_Q_SPACE_NOT_AVAILABLE:   codec.ResourceLimitExceeded,
+	mqi.MQRC_STORAGE_NOT_AVAILABLE:   codec.ResourceLimitExceeded,
 	mqi.MQRC_RESOURCE_PROBLEM:        codec.ResourceLimitExceeded,
 	mqi.MQRC_HANDLE_NOT_AVAILABLE:    codec.ResourceLimitExceeded,
 	mqi.MQRC_SYNCPOINT_LIMIT_REACHED: codec.ResourceLimitExceeded,

@@ -198,7 +198,7 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 
 func (p *producer) receiveSpooled() error {
 	c := p.s.c
-	if p.partial.Len() > membudget.Large {
+	if p.partial.Len() > membudget.Large() {
 		c.commitPuts() // Load may wait
 	}
 	var memory membudget.Reservation

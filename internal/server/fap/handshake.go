@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/socketbuffers"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -288,6 +289,7 @@ func (k *socket) accepted() bool {
 		return false
 	}
 	k.room.Release(k.link.Load().room() - earlyRoom)
+	socketbuffers.Bound(k.nc)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.deadline.Stop()

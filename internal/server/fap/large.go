@@ -24,7 +24,7 @@ func (k *socket) beginSpool(c *conv, h wire.Header) {
 	if c == nil || c.incoming.spool != nil || !carriesMessage(h.Type) {
 		return
 	}
-	if begun := k.asm.TakeOver(h, membudget.Large); begun != nil {
+	if begun := k.asm.TakeOver(h, membudget.Large()); begun != nil {
 		c.incoming = incoming{h.Type, spool.New(k.s.opt.Spiller)}
 		c.incoming.spool.Append(begun)
 		buffers.Free(begun)

@@ -557,7 +557,7 @@ func (k *socket) addFor(c *conv, h wire.Header, a wire.API, b wire.Body) error {
 	codec.Text.Java = k.peer.IsJava()
 	l := k.link.Load()
 	data, _ := wire.MessageData(b)
-	if len(data) > membudget.Large {
+	if len(data) > membudget.Large() {
 		return c.addLargeReply(&h, a, b)
 	}
 	return k.out.addData(len(data), func(buf []byte) []byte {

@@ -454,7 +454,7 @@ func (c *conv) sendAsync(st *stream, a *wire.Async) error {
 	codec, _ := h.Codec()
 	k := c.k
 	max := k.link.Load().transmission
-	if len(a.Data) > membudget.Large {
+	if len(a.Data) > membudget.Large() {
 		return c.addSpooled(func(to wire.Sink) { wire.StreamAsync(nil, h, a, codec, max, to) })
 	}
 	gone, much := false, false

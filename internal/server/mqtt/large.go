@@ -25,7 +25,7 @@ func (d *deliverer) reservePayload(n int) error {
 		return nil
 	case m.holdsLarge():
 		return qmgr.ErrHeld
-	case n > membudget.Large:
+	case n > membudget.Large():
 		if err := d.memory.Reserve(d.c.Ctx, n); err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (d *deliverer) spoolPayload(data []byte) *largePayload {
 	s.Append(data)
 	s.Adopt(&d.memory)
 	p := &largePayload{spool: s, memory: &d.c.e.memory, cost: int64(s.Uncounted() + drainBuffer)}
-	if s.SpillFailed() && len(data) <= membudget.Large { // a longer one keeps its reservation
+	if s.SpillFailed() && len(data) <= membudget.Large() { // a longer one keeps its reservation
 		p.cost += int64(len(data))
 	}
 	p.memory.writing.Add(p.cost)

@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,15 +70,20 @@ func asksForAbsent(f *attr.Filter) bool {
 }
 
 // absentRows returns the sessions without a connection, each under the channel on which it was last used.
-func (e *Engine) absentRows(r *executor.Request, clientID string) (rows []map[string]string) {
+func (e *Engine) absentRows(r *executor.Request, clientID string) iter.Seq[map[string]string] {
 	c := r.Command()
 	if !asksForAbsent(c.Where) {
-		return nil
+		return func(func(map[string]string) bool) {}
 	}
 	visible := map[string]bool{}
 	for _, o := range r.List(c.Name, objdef.ClassChannel) {
 		visible[o.Name] = true
 	}
+	type absent struct {
+		channel string
+		*session
+	}
+	var list []absent
 	for _, s := range e.allSessions() {
 		if !portchannel.Matches(clientID, s.id) {
 			continue
@@ -85,13 +91,19 @@ func (e *Engine) absentRows(r *executor.Request, clientID string) (rows []map[st
 		row := s.absentRow()
 		// An administrator also sees the sessions of a deleted channel.
 		if row != nil && (visible[row["CHANNEL"]] || r.Identity().Admin && portchannel.Matches(c.Name, row["CHANNEL"])) {
-			rows = append(rows, row)
+			list = append(list, absent{row["CHANNEL"], s})
 		}
 	}
-	slices.SortFunc(rows, func(a, b map[string]string) int {
-		return cmp.Or(strings.Compare(a["CHANNEL"], b["CHANNEL"]), strings.Compare(a["CLIENTID"], b["CLIENTID"]))
+	slices.SortFunc(list, func(a, b absent) int {
+		return cmp.Or(strings.Compare(a.channel, b.channel), strings.Compare(a.id, b.id))
 	})
-	return rows
+	return func(yield func(map[string]string) bool) { // the rows of all sessions need not fit in memory
+		for _, a := range list {
+			if row := a.absentRow(); row != nil && row["CHANNEL"] == a.channel && !yield(row) {
+				return
+			}
+		}
+	}
 }
 
 // absentRow returns nil if the session has a connection or has ended.

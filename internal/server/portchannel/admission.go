@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/base/memory/socketbuffers"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -108,6 +109,7 @@ func (s *Socket) Enter() error {
 		return err
 	}
 	s.AtEnd(leave)
+	socketbuffers.Bound(s.nc)
 	return nil
 }
 

@@ -5,6 +5,7 @@ package portchannel
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"net"
 	"slices"
@@ -46,7 +47,7 @@ type Protocol struct {
 	Unusable func(d *objdef.Def) error                                  // says why a channel cannot start
 	Describe func(row map[string]string, d *objdef.Def, client *Socket) // adds to a status row; client is nil for the channel's
 	// Absent returns the status rows of the disconnected clients that match an id.
-	Absent func(r *executor.Request, clientID string) []map[string]string
+	Absent func(r *executor.Request, clientID string) iter.Seq[map[string]string]
 	// NeverAsksBrowsers reports whether a channel's TLS handshake must not ask a browser for a certificate.
 	NeverAsksBrowsers func(d *objdef.Def) bool
 }

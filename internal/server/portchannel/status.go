@@ -2,6 +2,7 @@ package portchannel
 
 import (
 	"cmp"
+	"iter"
 	"net"
 	"slices"
 	"strconv"
@@ -17,35 +18,46 @@ import (
 )
 
 // StatusRows returns the rows for DISPLAY CHSTATUS: one for each channel or, with CLIENTID or CONNAME, for each client.
-func (s *Set) StatusRows(r *executor.Request) (rows []map[string]string) {
+func (s *Set) StatusRows(r *executor.Request) iter.Seq[map[string]string] {
 	c := r.Command()
 	if c.Has("SAVED") || !objdef.Blank(command.ParamOf(c, "XMITQ")) {
-		return nil
+		return func(func(map[string]string) bool) {}
 	}
 	id, host := command.ParamOf(c, "CLIENTID"), strings.TrimSpace(command.ParamOf(c, "CONNAME"))
-	for _, ch := range s.allChannels() {
-		d := s.definition(ch.Name)
-		if d == nil || !Matches(c.Name, ch.Name) || len(r.List(ch.Name, objdef.ClassChannel)) == 0 {
-			continue
-		}
-		clients := s.loggedIn(ch)
-		if id == "" && host == "" {
-			rows = append(rows, s.describe(s.channelRow(ch, d, len(clients)), d, nil))
-			continue
-		}
-		slices.SortFunc(clients, func(a, b *Socket) int {
-			return cmp.Or(strings.Compare(a.ClientID, b.ClientID), a.Started.Compare(b.Started))
-		})
-		for _, c := range clients {
-			if c.matches(id, host) {
-				rows = append(rows, s.describe(s.clientRow(ch, c), d, c))
+	channels := slices.DeleteFunc(s.allChannels(), func(ch *Channel) bool {
+		return !Matches(c.Name, ch.Name) || len(r.List(ch.Name, objdef.ClassChannel)) == 0
+	})
+	absent := func(func(map[string]string) bool) {}
+	if id != "" && host == "" && s.protocol.Absent != nil {
+		absent = s.protocol.Absent(r, id)
+	}
+	return func(yield func(map[string]string) bool) {
+		for _, ch := range channels {
+			if more := s.yieldRows(ch, id, host, yield); !more {
+				return
 			}
 		}
+		absent(yield)
 	}
-	if id != "" && host == "" && s.protocol.Absent != nil {
-		rows = append(rows, s.protocol.Absent(r, id)...)
+}
+
+func (s *Set) yieldRows(ch *Channel, id, host string, yield func(map[string]string) bool) (more bool) {
+	d, clients := s.definition(ch.Name), s.loggedIn(ch)
+	switch {
+	case d == nil:
+		return true
+	case id == "" && host == "":
+		return yield(s.describe(s.channelRow(ch, d, len(clients)), d, nil))
 	}
-	return rows
+	slices.SortFunc(clients, func(a, b *Socket) int {
+		return cmp.Or(strings.Compare(a.ClientID, b.ClientID), a.Started.Compare(b.Started))
+	})
+	for _, c := range clients {
+		if c.matches(id, host) && !yield(s.describe(s.clientRow(ch, c), d, c)) {
+			return false
+		}
+	}
+	return true
 }
 
 // loggedIn returns the connections that have logged in.

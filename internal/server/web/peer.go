@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/socketbuffers"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
@@ -47,6 +48,7 @@ func (a Admins) Identify(p peercred.Peer) auth.Identity {
 // one over TCP, has an identity without rights.
 func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 	exchange.LimitUnsent(c)
+	socketbuffers.Bound(c)
 	if tcp, ok := peercred.Socket(c).(*net.TCPConn); ok { // a get whose client is gone would keep its messages locked
 		adminsock.LimitSilence(tcp, adminsock.SilenceLimit, func() { tcp.Close() })
 	}

@@ -185,7 +185,7 @@ func TestOrderlyEndInAccounting(t *testing.T) {
 func TestGetEndsBeforeItIsAcknowledged(t *testing.T) {
 	for want, end := range map[string]func(*Server, io.Writer){
 		`"reasonCode":2009`: func(s *Server, _ io.Writer) {
-			for _, c := range s.opt.Manager.ConnRows(qmgr.ConnFilter{}) {
+			for c := range s.opt.Manager.ConnRows(qmgr.ConnFilter{}) {
 				if c["APPLTAG"] == "qmgrd" {
 					runMQSC(t, s, "STOP CONN("+c["CONN"]+")")
 				}

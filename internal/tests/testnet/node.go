@@ -19,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -46,6 +47,9 @@ type Options struct {
 	Embedded bool
 	Release  string // a released commit whose program creates and runs the node until Upgrade; implies Process
 
+	MemoryLimit int          // in MiB, with Process; see memory_limit.go
+	Alarm       *alarm.Alarm // without Process: a memory alarm whose level the test sets
+
 	StartTimeout time.Duration // if a start can take longer than Timeout
 
 	instance string // of a Replicated
@@ -64,6 +68,7 @@ type Node struct {
 	machine    *machine // nil outside Simulate
 	adminAddr  string   // on that machine
 
+	limit   memoryLimit
 	process *os.Process // nil in-process
 	stop    func()      // nil while the node is down
 	exited  chan error
@@ -183,9 +188,9 @@ func (n *Node) Start() {
 	}
 }
 
-func serve(ctx context.Context, name, dataDir, addr string, embedded bool, log io.Writer, ready func(), restart func() error) error {
+func serve(ctx context.Context, name, dataDir, addr string, o Options, log io.Writer, ready func(), restart func() error) error {
 	return daemon.Run(ctx, daemon.Options{Name: name, DataDir: dataDir, Listen: addr, Log: log, LogLevel: zerolog.InfoLevel,
-		Embedded: embedded, Ready: ready, Restart: restart, OpenGroup: OpenGroup})
+		Embedded: o.Embedded, Alarm: o.Alarm, Ready: ready, Restart: restart, OpenGroup: OpenGroup})
 }
 
 // configure defines the dead-letter queue and ClientChannel.

@@ -40,13 +40,14 @@ func RunChild() {
 	if len(os.Args) != 5 || os.Args[1] != childFlag {
 		return
 	}
+	imitateLimit()
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // ends with Node.Stop or with the parent
 		cancel()
 	}()
 	restart := func() error { return daemon.CatchStopSignals().RestartProcess() }
-	if err := serve(ctx, os.Args[2], os.Args[3], os.Args[4], false, os.Stderr, func() { fmt.Println("ready") }, restart); err != nil {
+	if err := serve(ctx, os.Args[2], os.Args[3], os.Args[4], Options{}, os.Stderr, func() { fmt.Println("ready") }, restart); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -62,6 +63,7 @@ func (n *Node) spawn(ready chan<- struct{}) {
 		cmd = exec.Command(Released(n.t, n.opt.Release), "start", n.Name, "--data", n.DataDir, "--listen", n.Addr)
 	}
 	cmd.Env, cmd.Stderr = append(os.Environ(), n.opt.Env...), &n.log
+	n.limitMemory(cmd)
 	stdin, err := cmd.StdinPipe()
 	n.check(err)
 	stdout, err := cmd.StdoutPipe()
@@ -73,11 +75,17 @@ func (n *Node) spawn(ready chan<- struct{}) {
 	if n.opt.Release != "" {
 		n.stop = func() { n.Signal(syscall.SIGTERM) }
 	}
+	var watching sync.WaitGroup
+	if n.opt.MemoryLimit > 0 {
+		watching.Go(func() { n.watchMemory(cmd.Process.Pid) })
+	}
 	go func() {
 		if bufio.NewScanner(stdout).Scan() {
 			close(ready)
 		}
-		n.exited <- cmd.Wait()
+		err := cmd.Wait()
+		watching.Wait()
+		n.exited <- err
 	}()
 }
 

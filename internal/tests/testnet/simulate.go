@@ -92,7 +92,7 @@ func (t adminTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // serveInProcess returns when the queue manager has ended.
 func (n *Node) serveInProcess(ctx context.Context, ready func()) (err error) {
 	if n.machine == nil {
-		return serve(ctx, n.Name, n.DataDir, n.Addr, n.opt.Embedded, &n.log, ready, nil)
+		return serve(ctx, n.Name, n.DataDir, n.Addr, n.opt, &n.log, ready, nil)
 	}
 	sim := daemon.Simulation{Dial: n.machine.host.Dial, Ready: func(*qmgr.Manager) { ready() },
 		Store: func(o *store.Options) { o.FS, o.SegmentSize = vfs.Unsynced(), simulatedSegmentSize }}

@@ -24,6 +24,9 @@ type Conn struct {
 	records []byte      // not written yet
 }
 
+// NetConn returns the connection that it writes to.
+func (c *Conn) NetConn() net.Conn { return c.Conn }
+
 // Write implements io.Writer.
 func (c *Conn) Write(p []byte) (int, error) {
 	more := c.more.Load()

@@ -217,7 +217,7 @@ func (p *planner) disconnect(conns []string, holder string) (r Remedy) {
 // ofApplications names the applications of a sorted list of connections. They need not be those that added the topics.
 func (p *planner) ofApplications(conns []string) string {
 	var names []string
-	for _, row := range p.m.ConnRows(qmgr.ConnFilter{}) {
+	for row := range p.m.ConnRows(qmgr.ConnFilter{}) {
 		if _, found := slices.BinarySearch(conns, row["CONN"]); found && row["APPLTAG"] != "" {
 			names = append(names, row["APPLTAG"])
 		}

@@ -13,10 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-func TestMain(m *testing.M) {
-	injectCgroup()
-	testnet.Main(m)
-}
+func TestMain(m *testing.M) { testnet.Main(m) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

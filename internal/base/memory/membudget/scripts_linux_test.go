@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
@@ -46,44 +45,18 @@ func post(t *testing.T, node *testnet.Node, path string, content any) string {
 	return string(text)
 }
 
-// kernelKiB is what a cgroup is charged besides the process's memory: page tables, stacks and sockets.
-const kernelKiB = 1024
-
-// deploy is postDeployment that watches the memory throughout, because the peak is over before the reply.
-func (l *leak) deploy(script string) string {
-	done, stopped, pid := make(chan struct{}), make(chan struct{}), l.node.Pid()
-	defer func() { close(done); <-stopped }()
-	go func() {
-		defer close(stopped)
-		for {
-			kib, err := anonymousKiB(pid)
-			if err != nil {
-				l.Error(err)
-				return
-			}
-			l.peak = max(l.peak, (kib+kernelKiB)>>10)
-			select {
-			case <-done:
-				return
-			case <-time.After(2 * time.Millisecond):
-			}
-		}
-	}()
-	return postDeployment(l.T, l.node, script)
-}
+func (l *leak) deploy(script string) string { return postDeployment(l.T, l.node, script) }
 
 // checkReturned fails if a refused request has left its memory with the process.
 func (l *leak) checkReturned() {
-	kib, err := anonymousKiB(l.node.Pid())
-	check(l.T, err)
-	if kib>>10 > l.limit/2 {
-		l.Errorf("after a refusal the process still has %d of %d MiB", kib>>10, l.limit)
+	if mib := l.node.AnonymousMiB(); mib > l.limit/2 {
+		l.Errorf("after a refusal the process still has %d of %d MiB", mib, l.limit)
 	}
 }
 
 func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 	testtier.Long(t)
-	l := startLeak(t, cgroupVariable+"=%d")
+	l := startLeak(t)
 	l.node.MQSC("DEFINE QLOCAL(OUT)")
 	comments := func(percent int) string {
 		return strings.Repeat("*"+strings.Repeat(" ", 1022)+"\n", l.limit<<10*percent/100)
@@ -133,7 +106,7 @@ func TestDeploymentsStayWithinTheHardLimit(t *testing.T) {
 func TestAComparisonHeedsTheHardLimitBelowItsBudget(t *testing.T) {
 	testtier.Long(t)
 	t.Setenv("GOMEMLIMIT", "2GiB")
-	l := startLeak(t, cgroupVariable+"=%d")
+	l := startLeak(t)
 	var script strings.Builder
 	for i := range l.limit * 2000 {
 		fmt.Fprintf(&script, "DEFINE QLOCAL(Q%d)\n", i)

@@ -4,27 +4,13 @@ package membudget_test
 
 import (
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/base/memory/membudget/hostlimit"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
-
-// cgroupVariable gives a child of this test program the limit of a cgroup, in MiB.
-const cgroupVariable = "TEST_CGROUP_MIB"
-
-func injectCgroup() {
-	if mib, err := strconv.ParseInt(os.Getenv(cgroupVariable), 10, 64); err == nil {
-		hostlimit.Read = func() hostlimit.Limits {
-			return hostlimit.Limits{CgroupMax: mib << 20, CgroupHigh: hostlimit.None, Machine: hostlimit.None}
-		}
-	}
-}
 
 // singleUseTopic is longer outside make crash, so that fewer fill the memory.
 func singleUseTopic(i int) string {
@@ -41,9 +27,13 @@ type leak struct {
 	limit, peak int // MiB
 }
 
-func startLeak(t *testing.T, variable string) *leak {
-	l := &leak{T: t, limit: testnet.Rounds(t, 64, 256)}
-	l.node = testnet.Start(t, "QM1", testnet.Options{Process: true, Env: []string{fmt.Sprintf(variable, l.limit)}})
+func startLeak(t *testing.T) *leak {
+	limit := testnet.Rounds(t, 64, 256)
+	return startLeakWith(t, limit, testnet.Options{Process: true, MemoryLimit: limit})
+}
+
+func startLeakWith(t *testing.T, limit int, o testnet.Options) *leak {
+	l := &leak{T: t, limit: limit, node: testnet.Start(t, "QM1", o)}
 	l.node.MQSC("DEFINE QLOCAL(Q)")
 	l.conn = l.node.Connect()
 	return l
@@ -73,19 +63,7 @@ func (l *leak) publish(topic func(int) string, count int, m *mq.Message, o mq.Pu
 func (l *leak) sample() {
 	l.node.Put("Q", "served")
 	l.node.Get("Q")
-	kib, err := anonymousKiB(l.node.Pid())
-	check(l.T, err)
-	l.peak = max(l.peak, kib>>10)
-}
-
-func anonymousKiB(pid int) (kib int, err error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(status), "RssAnon:")
-	_, err = fmt.Sscan(rest, &kib)
-	return kib, err
+	l.peak = l.node.PeakUnderLimit()
 }
 
 func (l *leak) checkPeak(accepted int) {
@@ -100,7 +78,7 @@ func TestUnusedTopicsStayWithinTheHardLimit(t *testing.T) {
 	testtier.Long(t)
 	run := func(name string, topic func(int) string, count int) {
 		t.Run(name, func(t *testing.T) {
-			l := startLeak(t, cgroupVariable+"=%d")
+			l := startLeak(t)
 			l.node.MQSC("DEFINE QLOCAL(LAST)\nDEFINE SUB(LAST) TOPICSTR('%s') DEST(LAST)", topic(count-1))
 			l.checkPeak(l.publish(topic, count, mq.NewText("x"), mq.PubOptions{PutOptions: mq.PutOptions{Async: true}}))
 			l.node.WaitDepth("LAST", 1)
@@ -116,7 +94,7 @@ func TestRetainedTopicsAreRefusedNearTheHardLimit(t *testing.T) {
 	testtier.Long(t)
 	run := func(name string, topic func(int) string, count int, persistence mq.Persistence) {
 		t.Run(name, func(t *testing.T) {
-			l, m := startLeak(t, cgroupVariable+"=%d"), mq.NewText("x")
+			l, m := startLeak(t), mq.NewText("x")
 			m.Persistence = persistence
 			accepted := l.publish(topic, count, m, mq.PubOptions{Retain: true, PutOptions: mq.PutOptions{Syncpoint: persistence == mq.Persistent}})
 			check(t, l.conn.Commit(t.Context()))
@@ -154,7 +132,8 @@ func TestRetainedTopicsAreRefusedNearTheHardLimit(t *testing.T) {
 
 func TestSoftLimitRefusesNoTopics(t *testing.T) {
 	testtier.Long(t)
-	l := startLeak(t, "GOMEMLIMIT=%dMiB")
+	limit := testnet.Rounds(t, 64, 256)
+	l := startLeakWith(t, limit, testnet.Options{Process: true, Env: []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", limit)}})
 	count := l.limit * 5 / 4 // each takes 0.8 MiB
 	if accepted := l.publish(deepTopic, count, mq.NewText("x"), mq.PubOptions{Retain: true}); accepted != count {
 		t.Errorf("%d of %d accepted", accepted, count)

@@ -48,7 +48,7 @@ func (r *Reader) Read() (Frame, error) {
 	if err := r.rest(&h, &body); err != nil {
 		return Frame{}, err
 	}
-	if size = max(size, body.size); size > membudget.Large && r.Reserve != nil {
+	if size = max(size, body.size); size > membudget.Large() && r.Reserve != nil {
 		if err := r.Reserve(size); err != nil {
 			return Frame{}, err
 		}
@@ -96,7 +96,7 @@ type assembly struct {
 }
 
 func (a *assembly) add(part []byte, to store.Spiller) {
-	if a.size += len(part); a.size <= membudget.Large {
+	if a.size += len(part); a.size <= membudget.Large() {
 		a.small = append(a.small, part...)
 		return
 	}

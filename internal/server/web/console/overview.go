@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -25,6 +26,11 @@ type Memory struct {
 	Used   uint64 `json:"used"`
 	Budget int64  `json:"budget"`
 	Tight  bool   `json:"tight"`
+	// The alarm's figures are left out without a memory limit.
+	Level   string `json:"level,omitempty"`
+	Lasting int64  `json:"lasting,omitempty"` // Used without garbage
+	FullAt  int64  `json:"fullAt,omitempty"`
+	Limit   int64  `json:"limit,omitempty"`
 }
 
 // Disk describes the file system of the data directory. Total is 0 if it is unknown.
@@ -51,7 +57,7 @@ type Certificate struct {
 func Summarize(m *qmgr.Manager, features []obs.Source, diskSpace func(dir string) (total, free int64)) Overview {
 	status := m.Status()
 	o := Overview{Time: m.Clock().Now().UnixMilli(), Started: status.Started.UnixMilli(), Connections: status.Connections,
-		Memory: readMemory(), Disk: Disk{Log: status.Store.LogBytes, Full: m.DiskFull()},
+		Memory: readMemory(m.Alarm.Last()), Disk: Disk{Log: status.Store.LogBytes, Full: m.DiskFull()},
 		Discards: []Discard{}, Certificates: []Certificate{}}
 	o.Disk.Total, o.Disk.Free = diskSpace(status.Dir)
 	m.Discards().Source(m.Name())(o.add)
@@ -79,6 +85,10 @@ func (o *Overview) add(s obs.Sample) {
 	}
 }
 
-func readMemory() Memory {
-	return Memory{Used: uint64(membudget.Held()), Budget: membudget.Limit(), Tight: membudget.Tight()}
+func readMemory(r alarm.Reading) Memory {
+	memory := Memory{Used: uint64(membudget.Held()), Budget: membudget.Limit(), Tight: membudget.Tight()}
+	if r.Limited {
+		memory.Level, memory.Lasting, memory.FullAt, memory.Limit = r.Level.String(), r.Used, r.FullAt, r.Limit
+	}
+	return memory
 }

@@ -39,7 +39,7 @@ type QueueHistory struct {
 
 // Record samples the queues until ctx ends.
 func (h *QueueHistory) Record(ctx context.Context, m *qmgr.Manager) {
-	every(ctx, m.Clock(), queueInterval, func() { h.add(m.Clock().Now(), m.QueueMetrics(nil)) })
+	every(ctx, m.Clock(), queueInterval, func() { h.add(m.Clock().Now(), reportedQueues(m)) })
 }
 
 func (h *QueueHistory) add(now time.Time, queues []qmgr.QueueMetrics) {
@@ -97,7 +97,7 @@ type Traffic struct {
 // Traffic returns the history of the queues that a query selects now.
 func (h *QueueHistory) Traffic(m *qmgr.Manager, query QueueQuery) Traffic {
 	names := map[string]bool{}
-	for _, q := range query.matching(m.QueueMetrics(nil), deadQueueOf(m)) {
+	for _, q := range query.matching(reportedQueues(m), deadQueueOf(m)) {
 		names[q.Name] = true
 	}
 	return h.sum(names)

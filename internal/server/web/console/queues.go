@@ -63,7 +63,7 @@ type QueuePage struct {
 func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 	m := examiner.Manager
 	deadQueue := deadQueueOf(m)
-	all := m.QueueMetrics(nil)
+	all := reportedQueues(m)
 	backout := backoutQueues(all)
 	all = query.matching(all, deadQueue)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
@@ -130,4 +130,10 @@ func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
 	}
 	// Applications' messages can be stuck on a SYSTEM queue, so it is listed once it has been used.
 	return (q.Depth > 0 || q.Puts > 0) && (q.Name == deadQueue || !diagnosis.IsInternalQueue(q.Name))
+}
+
+// reportedQueues returns all local queues, unless memory is too short. A finding then says that it is.
+func reportedQueues(m *qmgr.Manager) []qmgr.QueueMetrics {
+	queues, _ := qmgr.ReportedQueues(m, nil)
+	return queues
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -107,7 +109,12 @@ func ProblemOf(err error) *Problem {
 		return p
 	}
 	var e *mqi.Error
-	if !errors.As(err, &e) {
+	tooLarge, lacksRoom := errors.AsType[*membudget.NoRoomError](err)
+	switch {
+	case errors.As(err, &e):
+	case lacksRoom:
+		e = mqi.E("MQPUT", "", mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	default:
 		return Refuse("MQWB9112E", "internal error")
 	}
 	status, ok := reasonStatus[e.RC]
@@ -124,6 +131,13 @@ func ProblemOf(err error) *Problem {
 		Action:      "Look up the reason code with mqrc, or in docs/reference/reasons.md."}
 	if errors.Is(err, ErrModel) {
 		p.Message += ": " + ErrModel.Error()
+	}
+	if refusal, ok := errors.AsType[*alarm.Error](err); ok {
+		p.Status = http.StatusServiceUnavailable
+		p.Message += ": " + refusal.Error()
+	} else if lacksRoom {
+		p.Status = http.StatusServiceUnavailable
+		p.Message += ": " + tooLarge.Error()
 	}
 	if obs.LacksDescriptors(err) {
 		p.Message += ": " + obs.NoDescriptors

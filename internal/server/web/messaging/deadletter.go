@@ -54,7 +54,7 @@ func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	c, err := s.opt.Manager.Connect(r.Context(), exchange.IdentityOf(r), qmgr.ConnectOptions{ApplName: applName(q)})
+	c, err := s.opt.Manager.Connect(r.Context(), exchange.IdentityOf(r), qmgr.ConnectOptions{ApplName: applName(q), Brief: true})
 	if err != nil {
 		return err
 	}

@@ -196,7 +196,7 @@ func (p *putter) next() ([]byte, error) {
 	if err == nil {
 		n = int(binary.BigEndian.Uint32(head))
 	}
-	if n <= membudget.Large || n > maxMessage {
+	if n <= membudget.Large() || n > maxMessage {
 		body, err := readFrame(p.in)
 		return withHeader(p.header, body), err
 	}

@@ -31,7 +31,7 @@ func blankBody(length int) ([]byte, error) {
 // tooLongToLoad reports whether a large message exceeds MAXMSGL wherever it is routed. queue is blank for a publication, and
 // target is the queue manager that the caller named, if any.
 func (s *Service) tooLongToLoad(queue, target string, length int) bool {
-	if length <= membudget.Large {
+	if length <= membudget.Large() {
 		return false
 	}
 	limit := s.opt.Manager.QmgrDef().Int("MAXMSGL")

@@ -66,7 +66,7 @@ func TestAClientThatNeverReadsHoldsUpNobody(t *testing.T) {
 func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	testtier.Long(t)
 	const budget = 128 << 20
-	s := startServer(t, "QM", 5, testnet.Options{Process: true, Env: []string{fmt.Sprint("GOMEMLIMIT=", budget)}})
+	s := startServer(t, "QM", 5, testnet.Options{Process: true, MemoryLimit: budget >> 20})
 	bystander := s.dial("bystander").subscribe(1, "ok")
 
 	var unfinished []*client
@@ -96,16 +96,17 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	}
 	equal(t, "filters of one session", granted("first"), 5000)
 	for i := 0; granted(fmt.Sprint("greedy", i)) == 5000; i++ {
-		if i > 10 {
+		if i > 30 {
 			t.Fatal("subscriptions have no limit")
 		}
 	}
 	s.wantRefusal(hello{id: "late"}, 0, 0x97)
-	s.WaitLog("AMQ9513E", "half of the queue manager's memory")
+	s.WaitLog("AMQ9513E", "the memory level is")
 	bystander.publish("ok", 1, "m")
 	bystander.expect("m")
 	s.checkPeakMemory(budget)
 	s.MQSC("STOP CHANNEL(MQTT) STATUS(INACTIVE)")
+	testnet.Eventually(t, "the end of the alarm", func() bool { return len(s.Status().Warnings) == 0 })
 	equal(t, "filters once the others have gone", granted("next"), 5000)
 }
 

@@ -1,14 +1,17 @@
 package hostlimit
 
 import (
+	"io/fs"
 	"os"
 	"testing"
 	"testing/fstest"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 func TestTheLowestLimitCounts(t *testing.T) {
 	const usual = 2000
-	for limits, want := range map[Limits]int64{
+	for limits, want := range map[[3]int64]int64{
 		{None, None, None}:  None,
 		{None, None, 64000}: None,
 		{None, None, 1000}:  800,
@@ -18,7 +21,7 @@ func TestTheLowestLimitCounts(t *testing.T) {
 		{8000, None, 64000}: 6400,
 		{8000, None, 4000}:  3200,
 	} {
-		if got := limits.Budget(usual); got != want {
+		if got := (Limits{CgroupMax: limits[0], CgroupHigh: limits[1], Machine: limits[2]}).Budget(usual); got != want {
 			t.Errorf("%+v: got %d, want %d", limits, got, want)
 		}
 	}
@@ -87,8 +90,39 @@ func TestRoomLeavesOutWhatCanBeEvicted(t *testing.T) {
 		{"0::/not/mounted\n", "1000\n", None},
 		{"4:memory:/b.service\n", "1000\n", None},
 	} {
-		if got := OwnCgroup(unitWith(c.cgroups, c.limit, stat)).Room(); got != c.want {
+		if got := version2.free(unitWith(c.cgroups, c.limit, stat)); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func TestRoomCountsTheKernelAndNeighbors(t *testing.T) {
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  int64
+	}{
+		"the kernel": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "1000",
+			"sys/fs/cgroup/memory.stat": "anon 500\nsock 100\nkernel_stack 10\npagetables 20\nslab_unreclaimable 30\nslab_reclaimable 200"}, 340},
+		"a pod": {map[string]string{"proc/self/cgroup": "0::/pod/own\n", "sys/fs/cgroup/pod/memory.max": "1000",
+			"sys/fs/cgroup/pod/memory.stat": "anon 900", "sys/fs/cgroup/pod/own/memory.max": "800",
+			"sys/fs/cgroup/pod/own/memory.stat": "anon 200"}, 100},
+		"version 1": {map[string]string{"proc/self/cgroup": "4:cpu,memory:/docker/x\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "1000",
+			"sys/fs/cgroup/memory/memory.stat": "rss 1\ntotal_rss 600\ntotal_cache 300"}, 400},
+	} {
+		root := fstest.MapFS{"proc/self/statm": {Data: []byte("9 3 1 0 0 0 0")}}
+		for name, text := range c.files {
+			root[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := roomFor(root) - 2*int64(os.Getpagesize()); got != c.want {
+			t.Errorf("%s: %d bytes are free, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAnUnreadableLimitIsAnError(t *testing.T) {
+	for cause, reported := range map[error]bool{memlimit.ErrNoLimit: false, fs.ErrNotExist: false, fs.ErrPermission: true} {
+		if limit, err := limitFrom(func() (uint64, error) { return 0, cause }); limit != None || (err != nil) != reported {
+			t.Errorf("%v: got %d, %v", cause, limit, err)
 		}
 	}
 }
@@ -97,8 +131,8 @@ func FuzzCgroupRoom(f *testing.F) {
 	f.Add("0::/b.service", "1000", "anon 9223372036854775807\nshmem 9223372036854775807")
 	f.Add("0::/../../../../..", "-1", "anon -5")
 	f.Fuzz(func(t *testing.T, cgroups, limit, stat string) {
-		c := OwnCgroup(unitWith(cgroups, limit, stat))
-		if got := c.Room(); got < 0 || got != None && got > c.limit {
+		root := unitWith(cgroups, limit, stat)
+		if got := version2.free(root); got < 0 || got != None && got > readLimit(root, "sys/fs/cgroup/b.service/memory.max") {
 			t.Errorf("got %d", got)
 		}
 	})

@@ -11,7 +11,8 @@ import { badge, card, columns, fields, link, queueLink, stack, table } from './w
 /**
  * @import { Child } from './dom.js'
  * @import { Finding } from './findings.js'
- * @typedef {{time: number, started: number, connections: number, memory: {used: number, budget: number},
+ * @typedef {{time: number, started: number, connections: number,
+ *   memory: {used: number, budget: number, level?: string, lasting?: number, fullAt?: number, limit?: number},
  *   disk: {total: number, free: number, log: number}, discards: {reason: string, messages: number}[],
  *   certificates: {label: string, expires: number}[], version: string, findings?: Finding[]}} Overview
  * @typedef {{name: string, role: string, inSync: boolean, notReady?: string}} Replica
@@ -76,9 +77,14 @@ const gauge = (label, value, max) => h('meter', { class: 'gauge', 'aria-label': 
 
 /** @param {Overview} overview */
 function memoryCard(overview) {
-  const { used, budget } = overview.memory;
-  return card('Memory', headline(`${bytes(used)} in use`, warningOf(overview, 'Memory low')),
-    gauge('Memory in use', used, budget), fields([['Budget', bytes(budget)]]));
+  const { used, budget, level, lasting = 0, fullAt = 0, limit = 0 } = overview.memory;
+  const warning = warningOf(overview, `Memory ${level}`, 'Memory low', 'Memory was short', 'Memory limit unknown');
+  if (!level) {
+    return card('Memory', headline(`${bytes(used)} in use`, warning),
+      gauge('Memory in use', used, budget), fields([['Budget', bytes(budget)]]));
+  }
+  return card('Memory', headline(`${bytes(lasting)} in use`, warning), gauge('Memory in use', lasting, limit),
+    fields([['Level', level], ['Full from', bytes(fullAt)], ['Limit', bytes(limit)], ['Budget', bytes(budget)]]));
 }
 
 /** @param {Overview} overview */

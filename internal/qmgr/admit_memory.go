@@ -1,0 +1,135 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+)
+
+// Where the memory alarm applies. A put is judged as a whole, before any copy of it is made, so that no copy is discarded or
+// dead-lettered for lack of memory. What the queue manager derives from an accepted message never asks.
+
+// anyPut is the work that depends on the depth of a queue.
+const anyPut = alarm.Backlog | alarm.Put
+
+// checkMemory refuses a put that would add to a backlog on any of its queues.
+func (p *putting) checkMemory() mqi.RC {
+	membudget.BrakeSometimes()
+	if !p.c.m.Alarm.Refuses(anyPut) || p.c.opt.Essential || !p.addsToBacklog() {
+		return 0
+	}
+	p.cause = p.c.refuseForMemory()
+	return mqi.MQRC_STORAGE_NOT_AVAILABLE
+}
+
+func (p *putting) addsToBacklog() bool {
+	b := backlogs{m: p.c.m, head: p.head, body: p.body}
+	switch {
+	case p.h.list != nil:
+		return false // each queue's put asks
+	case p.due != 0:
+		return b.atAddress("", delaymsg.Queue)
+	case p.h.topic != nil:
+		return (p.pub.arrival == nil || !p.pub.arrival.passesClear) && b.ofSubscribers(p.pub)
+	}
+	return b.at(p.to.queue)
+}
+
+// refuseForMemory counts a refusal, unless the connection only explains a put, and returns its cause.
+func (c *Conn) refuseForMemory() error {
+	if c.dry != nil {
+		return &alarm.Error{Reading: c.m.Alarm.Last()}
+	}
+	return c.m.Alarm.Refuse()
+}
+
+// backlogs finds out whether a message would add to a queue that may not grow now.
+type backlogs struct {
+	m        *Manager
+	head     *msghead.Head
+	body     []byte
+	streamed bool // the message is the copy for a STREAMQ, of which no copy is made
+}
+
+func (b backlogs) at(q *Queue) bool {
+	var messages int
+	q.under(func() { messages = q.msgs.Len() })
+	if messages >= alarm.DeepQueue && b.m.Alarm.Refuses(alarm.Backlog) || messages > 0 && b.m.Alarm.Refuses(alarm.Put) {
+		return true
+	}
+	stream := q.cfg.Load().streamQ
+	if stream == "" || b.streamed {
+		return false
+	}
+	b.streamed = true
+	alias := b.m.aliasOfTopic(&mqi.OD{ObjectName: stream}, mqi.MQOO_OUTPUT)
+	if alias == nil {
+		return b.atAddress("", stream)
+	}
+	def := alias.Def()
+	if def == nil { // deleted meanwhile
+		return false
+	}
+	topic, _, err := b.m.topicOf(def.Get("TARGET"), "")
+	return err == nil && b.ofSubscribers(newPublication(b.m, topic, b.head, b.body))
+}
+
+// atAddress leaves it to the put to report an address that cannot be resolved.
+func (b backlogs) atAddress(qmName, qName string) bool {
+	if !b.m.Alarm.Refuses(anyPut) {
+		return false
+	}
+	t, rc := b.m.targetOf(&uow{dry: new(DryRun)}, qmName, qName, b.head, b.body) // so that no router counts it
+	return rc == 0 && b.at(t.q)
+}
+
+// ofSubscribers covers the local ones. Only the Distributor knows the others, and copier.forwardTo asks for those.
+func (b backlogs) ofSubscribers(p *publication) bool {
+	for _, s := range liveCopy.recipients(p, p.candidates(nil)) {
+		cfg := cfgOf(s)
+		if cfg.queue != nil && b.at(cfg.queue) || cfg.queue == nil && b.atAddress(cfg.destQMgr, cfg.dest) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkForwards refuses a publication that would add to a backlog on a transmission queue. It comes before the local copies.
+func (c *copier) checkForwards(p *publication, list []pubsub.Forward) mqi.RC {
+	if !c.m.Alarm.Refuses(anyPut) || c.publisher == nil || c.publisher.opt.Essential || c.u.streamed {
+		return 0
+	}
+	b := backlogs{m: c.m, head: p.head, body: p.body}
+	for _, f := range list {
+		if f.Kind != pubsub.Owed && b.atAddress(f.QMgr, PublicationQueue) {
+			_ = c.publisher.refuseForMemory() // putting.failure finds the cause
+			return mqi.MQRC_STORAGE_NOT_AVAILABLE
+		}
+	}
+	return 0
+}
+
+// freeHandles is how many handles a connection may open however short memory is, so that it can still consume.
+const freeHandles = 4
+
+// mayHold fails if there is no memory for a connection, or for a further handle, queue or subscription of it.
+// lasting says that the object outlives the connection.
+func (c *Conn) mayHold(op, object string, lasting bool) error {
+	work := alarm.Resource
+	switch o := &c.opt; {
+	case o.Internal, o.Essential, o.Commands, o.WaitsForGroup, o.Brief && c.who.Admin: // their number is bounded
+		work = 0
+	case c.who.Admin, o.Brief:
+		work = alarm.AdminResource
+	}
+	if lasting {
+		work |= alarm.Definition
+	}
+	if !c.m.Alarm.Refuses(work) {
+		return nil
+	}
+	return mqi.Wrap(op, object, mqi.MQRC_STORAGE_NOT_AVAILABLE, c.refuseForMemory())
+}

@@ -1,0 +1,2 @@
+// Package memorylimit tests queue managers that reach their memory limit.
+package memorylimit
