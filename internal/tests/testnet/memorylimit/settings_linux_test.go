@@ -3,8 +3,8 @@
 package memorylimit
 
 import (
-	"errors"
 	"bytes"
+	"errors"
 	"net/http"
 	"testing"
 

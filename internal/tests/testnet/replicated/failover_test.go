@@ -351,7 +351,9 @@ func TestSwitchoverKeepsNonpersistentRetainedPublicationsOnce(t *testing.T) {
 	testtier.Long(t)
 	r := start(t, "QM1")
 	r.MQSC("ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) NPMCLASS(HIGH)")
-	retained := func() bool { return strings.Contains(r.MQSC("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH"), "CURDEPTH(1)") }
+	retained := func() bool {
+		return strings.Contains(r.MQSC("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH"), "CURDEPTH(1)")
+	}
 	for attempt := 1; !retained(); attempt++ { // an unplanned election discards it
 		before := r.disturbances()
 		r.connected("publish", func(c *mq.Conn) error { return c.Publish(r.ctx, "t", mq.NewText("kept"), mq.PubOptions{Retain: true}) })
