@@ -197,7 +197,7 @@ func (r *branchRows) rest() (rows []map[string]string) {
 	}
 	for i := range r.alone {
 		b := &r.alone[i]
-		row := map[string]string{"CONN": hexOf(string(b.connID[16:])), "EXTCONN": hexOf(string(b.connID[:16])),
+		row := map[string]string{"CONN": hexOf(string(b.connID[16:])), "EXTCONN": hexOf(string(b.connID[:16])), "TYPE": "CONN",
 			"APPLTAG": b.appl, "APPLDESC": "", "APPLTYPE": "USER", "CHANNEL": "", "CONNAME": "", "PID": "0", "TID": "0",
 			"USERID": b.user, "ASTATE": "NONE", "CONNOPTS": "", "CONNTAG": "", "UOWLOG": "", "UOWLOGDA": "", "UOWLOGTI": ""}
 		b.fill(row)

@@ -367,7 +367,7 @@ func TestXADisplay(t *testing.T) {
 		t.Errorf("prepared: %v", got)
 	}
 	w.Break()
-	if got := row(); got["UOWSTATE"] != "PREPARED" || got["CONN"] != own["CONN"] || got["PID"] != "0" {
+	if got := row(); got["UOWSTATE"] != "PREPARED" || got["CONN"] != own["CONN"] || got["PID"] != "0" || got["TYPE"] != "CONN" {
 		t.Errorf("connection gone: %v", got)
 	}
 	r.restart(store.Preempt)
