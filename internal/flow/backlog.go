@@ -72,8 +72,8 @@ func (b *backlog) awaitInputs() bool {
 	return true
 }
 
-// awaitTaken waits until the node has got a number of messages, and has finished with them. It reports false if an output queue
-// or a full disk has held them up.
+// awaitTaken waits until the node has got a number of messages, and has finished with them. It reports false if an output queue,
+// a full disk or the memory alarm has held them up.
 func (in *input) awaitTaken(target, delays int64) bool {
 	f := in.flow
 	var progress, reached, active time.Time

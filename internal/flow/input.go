@@ -25,7 +25,7 @@ type input struct {
 
 	threads, inFlight atomic.Int64
 	taken             atomic.Int64 // messages got and not backed out
-	postponed         atomic.Int64 // messages that were backed out for lack of space, and whose threads are pausing
+	postponed         atomic.Int64 // messages that were backed out for lack of space or memory, and whose threads are pausing
 	exclusive         bool         // the queue admits only one thread
 	stuck             atomic.Bool  // a thread is waiting to retry a poison message that has nowhere to go
 	failing           atomic.Int64 // threads that are waiting to retry a failed open or get
@@ -229,7 +229,7 @@ func (r *reader) process(g *getRequest) {
 		r.inGroup = false
 	}
 	if err != nil && !consumed {
-		r.postponing = w.outage == errCongested || r.flow.engine.isDiskFull(err)
+		r.postponing = w.outage == errCongested || r.flow.engine.isDiskFull(err) || isMemoryAlarm(err) || isMemoryAlarm(w.outage)
 		if r.postponing {
 			r.postponed.Add(1)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
@@ -31,6 +32,11 @@ func (w *worker) outlast(call func() error) error {
 			return err
 		}
 	}
+}
+
+func isMemoryAlarm(err error) bool {
+	_, refused := errors.AsType[*alarm.Error](err)
+	return refused
 }
 
 // preparedWait is how long an aggregation waits for the group to decide a unit of work, before that counts as an outage.

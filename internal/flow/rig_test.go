@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/flow"
@@ -48,6 +49,7 @@ type rig struct {
 	env        map[string]string
 	log, trace buffer
 	changes    *changelog.Log // may be nil
+	alarm      alarm.Alarm
 }
 
 // reusable is a memory store that survives a restart of its queue manager.
@@ -116,7 +118,7 @@ func (r *rig) options() qmgr.Options {
 		OpenTrace: func() (io.WriteCloser, error) { return &r.trace, nil },
 	})
 	return qmgr.Options{Name: "QM1", Store: r.store, Clock: clock.Real(), Log: new(zerolog.New(&r.log)), User: "admin", Changes: r.changes,
-		Components: append(executor.With(append(admin.Commands(), r.engine.Commands()...)), r.engine)}
+		Alarm: &r.alarm, Components: append(executor.With(append(admin.Commands(), r.engine.Commands()...)), r.engine)}
 }
 
 func (r *rig) open() {

@@ -17,7 +17,7 @@ type session struct {
 	engine   *Engine
 	appl     string
 	user     string                     // whose authority the nodes need, or ""
-	internal bool                       // it can connect while the queue manager is quiescing
+	internal bool                       // it can connect while the queue manager is quiescing, and put during a memory alarm
 	waitsFor func(mover.FailedPut) bool // see qmgr.ConnectOptions
 	getting  *getRequest
 	conn     *qmgr.Conn
@@ -42,7 +42,8 @@ func (s *session) connect() (err error) {
 		s.handles = map[openQueue]qmgr.Handle{}
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
-			Internal: s.internal, SkipDamaged: true, WaitsForGroup: true, WaitsFor: s.waitsFor, Reserve: s.reserve, ReserveAbove: shortMessage,
+			Internal: s.internal, Essential: s.internal, SkipDamaged: true, WaitsForGroup: true, WaitsFor: s.waitsFor,
+			Reserve: s.reserve, ReserveAbove: shortMessage,
 		})
 	}
 	return err

@@ -15,10 +15,15 @@ import (
 // anyPut is the work that depends on the depth of a queue.
 const anyPut = alarm.Backlog | alarm.Put
 
+// MakeEssential sets ConnectOptions.Essential, for a connection that is about to end and holds messages that it cannot back out.
+func (c *Conn) MakeEssential() { c.madeEssential.Store(true) }
+
+func (c *Conn) isEssential() bool { return c.opt.Essential || c.madeEssential.Load() }
+
 // checkMemory refuses a put that would add to a backlog on any of its queues.
 func (p *putting) checkMemory() mqi.RC {
 	membudget.BrakeSometimes()
-	if !p.c.m.Alarm.Refuses(anyPut) || p.c.opt.Essential || !p.addsToBacklog() {
+	if !p.c.m.Alarm.Refuses(anyPut) || p.c.isEssential() || !p.addsToBacklog() {
 		return 0
 	}
 	p.cause = p.c.refuseForMemory()
@@ -99,7 +104,7 @@ func (b backlogs) ofSubscribers(p *publication) bool {
 
 // checkForwards refuses a publication that would add to a backlog on a transmission queue. It comes before the local copies.
 func (c *copier) checkForwards(p *publication, list []pubsub.Forward) mqi.RC {
-	if !c.m.Alarm.Refuses(anyPut) || c.publisher == nil || c.publisher.opt.Essential || c.u.streamed {
+	if !c.m.Alarm.Refuses(anyPut) || c.publisher == nil || c.publisher.isEssential() || c.u.streamed {
 		return 0
 	}
 	b := backlogs{m: c.m, head: p.head, body: p.body}
@@ -120,7 +125,7 @@ const freeHandles = 4
 func (c *Conn) mayHold(op, object string, lasting bool) error {
 	work := alarm.Resource
 	switch o := &c.opt; {
-	case o.Internal, o.Essential, o.Commands, o.WaitsForGroup, o.Brief && c.who.Admin: // their number is bounded
+	case o.Internal, o.Commands, o.WaitsForGroup, o.Brief && c.who.Admin: // their number is bounded
 		work = 0
 	case c.who.Admin, o.Brief:
 		work = alarm.AdminResource
@@ -128,7 +133,7 @@ func (c *Conn) mayHold(op, object string, lasting bool) error {
 	if lasting {
 		work |= alarm.Definition
 	}
-	if !c.m.Alarm.Refuses(work) {
+	if !c.m.Alarm.Refuses(work) || c.isEssential() {
 		return nil
 	}
 	return mqi.Wrap(op, object, mqi.MQRC_STORAGE_NOT_AVAILABLE, c.refuseForMemory())

@@ -262,7 +262,7 @@ func (p *putting) stageRetained() mqi.RC {
 	if pub.arrival != nil && pub.arrival.superseded {
 		return 0
 	}
-	if rc := m.subs.mayRetain(publisher, p.c.uncommittedTopics()); rc != 0 && pub.inTransit() {
+	if rc := m.subs.mayRetain(publisher, p.c); rc != 0 && pub.inTransit() {
 		pub.arrival.notRetained = true
 		if pub.head.Expire != 0 { // announceExpired will not see it
 			pub.owed = m.subs.nextHops(pub.topic)

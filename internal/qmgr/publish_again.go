@@ -100,7 +100,7 @@ func (c *Conn) repeatUnseen(pub *pubsub.PubHandle, topic string, body []byte, se
 	var err error
 	if last.pmo.Options&mqi.MQPMO_RETAIN == 0 {
 		m.Discarded(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: topic})
-	} else if rc := subs.mayRetain(pub, c.uncommittedTopics()); rc != 0 {
+	} else if rc := subs.mayRetain(pub, c); rc != 0 {
 		if err = mqi.E("MQPUT1", topic, rc); c.opt.topicClient != nil {
 			return false
 		}

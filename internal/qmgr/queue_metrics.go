@@ -1,9 +1,10 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 )
 
 // QueueMetrics is a snapshot of a local queue. Unlike DISPLAY QSTATUS, it does not depend on MONQ.

@@ -79,8 +79,8 @@ func (subs *Subscriptions) logUnsaved(err error) {
 }
 
 // mayRetain returns why a publication cannot be retained now, or 0. As in IBM MQ, SYSTEM.RETAINED.PUB.QUEUE must exist, accept puts
-// and be below its MAXDEPTH. uncommitted is Conn.uncommittedTopics.
-func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle, uncommitted int64) mqi.RC {
+// and be below its MAXDEPTH.
+func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle, by *Conn) mqi.RC {
 	o := subs.m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil {
 		return mqi.MQRC_PUT_NOT_RETAINED
@@ -92,7 +92,7 @@ func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle, uncommitted int64) m
 	if !pub.MayRetain(subs.tree, cfg.maxDepth) {
 		return mqi.MQRC_PUT_NOT_RETAINED
 	}
-	if !pub.AdmitRetained(subs.tree, uncommitted) {
+	if !by.isEssential() && !pub.AdmitRetained(subs.tree, by.uncommittedTopics()) {
 		return mqi.MQRC_STORAGE_NOT_AVAILABLE
 	}
 	return 0

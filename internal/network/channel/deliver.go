@@ -37,6 +37,10 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		return r.deadLetter(ctx, m, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, fast) // its report option discards it
 	}
 	for retries := 0; ; {
+		lastAttempt := fast && r.ending()
+		if lastAttempt { // a dead letter would need as much memory
+			r.conn.MakeEssential()
+		}
 		t, err := r.put(ctx, m, fast)
 		why := mover.Reason(err)
 		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}
@@ -57,7 +61,7 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			return nil
 		case (class != mover.Refused || why == mqi.MQRC_STORAGE_NOT_AVAILABLE) && !fast && r.mayShorten():
 			return errBatchTooLong
-		case !(fast && r.ending()) && r.triesAgain(class, failed, &retries):
+		case !lastAttempt && r.triesAgain(class, failed, &retries):
 			if err := r.pauseWith(ctx, m); err != nil {
 				return err
 			}

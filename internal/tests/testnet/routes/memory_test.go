@@ -105,3 +105,22 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 		t.Errorf("%d messages are on backout and dead-letter queues", lost)
 	}
 }
+
+// A fast message cannot be backed out.
+func TestAStoppedChannelPutsItsFastMessageDuringAnAlarm(t *testing.T) {
+	memory := new(alarm.Alarm)
+	a, b := &site{Node: testnet.Start(t, "A", embedded)}, &site{Node: testnet.Start(t, "B", testnet.Options{Embedded: true, Alarm: memory})}
+	connect(a, b)
+	a.define("DEFINE QREMOTE(FAR) RNAME(RECEIVED) RQMNAME(B)")
+	b.define("DEFINE QLOCAL(RECEIVED)")
+	a.runScript()
+	b.runScript()
+	b.Put("RECEIVED", "earlier")
+	memory.Set(alarm.Reading{Level: alarm.Critical, Limited: true, Limit: 1 << 30})
+	m := mq.NewText("fast")
+	m.Persistence = mq.NonPersistent
+	a.PutMessage("FAR", m)
+	b.WaitFor("DISPLAY CHSTATUS(A.B)", "STATUS(PAUSED)")
+	b.MQSC("STOP CHANNEL(A.B)")
+	b.WaitDepth("RECEIVED", 2)
+}

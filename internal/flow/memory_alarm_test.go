@@ -1,0 +1,39 @@
+package flow_test
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+)
+
+func (r *rig) setLevel(level alarm.Level) {
+	r.alarm.Set(alarm.Reading{Level: level, Limited: true, Limit: 1 << 30})
+}
+
+func TestFlowsDuringAMemoryAlarm(t *testing.T) {
+	scenario(t, "a timeout waits for refused replies", func(r *rig) {
+		r.pair(8, 0)
+		r.start()
+		r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
+		r.reply("ABC")
+		r.setLevel(alarm.Critical)
+		r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
+		r.pass(200)
+		r.equal("outputs during the alarm", r.depth("O.*"), 0)
+		r.setLevel(alarm.Normal)
+		r.pass(200)
+		r.want("O.OUT", "A=a B=b C=c")
+		r.finished()
+	})
+	scenario(t, "a stop saves a message that is not under syncpoint", func(r *rig) {
+		r.mqsc("ALTER QMGR DEADQ(' ')")
+		r.put("O.OUT", "earlier")
+		r.put("BO", "earlier")
+		r.flow("F", "IN MQINPUT QNAME(F.IN) TRANMODE(NO); OUT MQOUTPUT QNAME(O.OUT); IN > OUT")
+		r.setLevel(alarm.Critical)
+		r.put("F.IN", "waiting")
+		r.pass(5)
+		r.mqsc("STOP FLOW(F)")
+		r.want("BO", "earlier", "waiting")
+	})
+}
