@@ -76,7 +76,7 @@ func alarmText(r alarm.Reading) string {
 	case !r.Limited:
 		effect = "new topics, retained publications and MQTT clients can fail with 2071"
 	}
-	return fmt.Sprintf("%v; %s; %s", r, effect, alarm.Remedy)
+	return fmt.Sprintf("%v; %s; %s (qmgrd help MemoryAlarm)", r, effect, alarm.Remedy)
 }
 
 func (d *daemon) memoryFindings() (list []diagnosis.Finding) {

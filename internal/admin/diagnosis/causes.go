@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -127,6 +128,10 @@ func (c *causes) likelyCause(f Finding, known map[Ref]bool, ofQueue map[string]R
 		return Ref{"flow", f.CausedBy.Name, failedToStart}
 	case f.Problem == refusal(mqi.MQRC_Q_SPACE_NOT_AVAILABLE) && known[diskFull]:
 		return diskFull
+	case f.Problem == refusal(mqi.MQRC_STORAGE_NOT_AVAILABLE), f.Problem == treeFull:
+		return memoryFinding(m)
+	case (f.Problem == paused || f.Problem == heldUp && f.Name == qmgr.PublicationQueue) && m.Alarm.Refuses(alarm.Backlog):
+		return memoryFinding(m)
 	case f.Kind == "object" && refusingProblems[f.Problem] != "":
 		return Ref{"queue", holdingQueue(m, f.Name), refusingProblems[f.Problem]}
 	case f.Kind == "channel" && f.Problem == retrying:
@@ -139,6 +144,14 @@ func (c *causes) likelyCause(f Finding, known map[Ref]bool, ofQueue map[string]R
 		return c.byQueue[f.Name].Ref // the transmission queue has the neighbor's name
 	}
 	return Ref{}
+}
+
+// memoryFinding identifies the finding about the present or a recent memory alarm.
+func memoryFinding(m *qmgr.Manager) Ref {
+	if level := m.Alarm.Last().Level; level != alarm.Normal {
+		return Ref{"queue manager", m.Name(), MemoryAlarm + level.String()}
+	}
+	return Ref{"queue manager", m.Name(), MemoryWasShort}
 }
 
 // holdingQueue returns the local queue that a name leads to, as far as definitions say.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -19,6 +20,9 @@ const maxNamed = 5
 
 // because words a reason of the table. detail may be empty.
 func because(reason discard.Reason, detail string) string {
+	if reason == discard.NoMemory && strings.Contains(detail, alarm.Remedy) { // it is complete, and more exact
+		return detail
+	}
 	if detail != "" {
 		detail = " (" + detail + ")"
 	}

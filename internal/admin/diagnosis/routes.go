@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
@@ -79,6 +80,9 @@ func whyPublicationsWait(m *qmgr.Manager, admin bool) string {
 		default:
 			blockers = append(blockers, "queue "+d.Get("DEST"))
 		}
+	}
+	if blockers == nil && m.Alarm.Refuses(alarm.Backlog) {
+		return "publications from or for other queue managers wait for memory"
 	}
 	if blockers == nil {
 		return "publications from or for other queue managers wait, and no subscriber's queue is full; see the other findings and the error log"
