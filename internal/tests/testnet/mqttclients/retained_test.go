@@ -89,7 +89,7 @@ func TestLiveMessagesDoNotCrowdOutTheRetainedTree(t *testing.T) {
 	for _, limit := range []string{"MAXDEPTH(100)", "MAXFSIZE(20)"} {
 		t.Run(limit, func(t *testing.T) {
 			s := newServer(t, 5)
-			s.MQSC("DEFINE QMODEL(SYSTEM.MQTT.MODEL.QUEUE) " + limit)
+			s.MQSC("DEFINE QMODEL(SYSTEM.MQTT.MODEL.QUEUE) %s", limit)
 			p := s.dial("p")
 			p.sendAll(tree(treeSize, strings.Repeat("o", 1000))...)
 			c := s.dial("c").subscribe(1, "r/#").subscribe(1, "live") // it stalls at its window
