@@ -102,8 +102,11 @@ func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) err
 	})
 	if why != 0 {
 		remedy := "Define a route back to it"
-		if why == mqi.MQRC_NOT_AUTHORIZED {
+		switch why {
+		case mqi.MQRC_NOT_AUTHORIZED:
 			remedy = "If traces and inquiries are wanted, give this channel's user authority to put to the route back"
+		case mqi.MQRC_STORAGE_NOT_AVAILABLE:
+			remedy = "Repeat the trace when the memory alarm has ended"
 		}
 		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. %s", m.MD.ReplyToQMgr, reasonText(why), remedy)
 	}

@@ -9,7 +9,7 @@ import (
 func TestWhatEachLevelRefuses(t *testing.T) {
 	const (
 		full    = Definition | Retained | Backlog | Script
-		crowded = full | Resource | Topic | MQTTState
+		crowded = full | Resource | Topic | ManySessions
 	)
 	for r, want := range map[Reading]Work{
 		{Limited: true}:                             0,
@@ -19,7 +19,7 @@ func TestWhatEachLevelRefuses(t *testing.T) {
 		{Limited: true, Level: Critical}:            crowded | AdminResource | Put | RetainedCopy,
 		{Limited: true, Level: Critical, Off: true}: 0,
 		{Level: Full}:                               Retained,
-		{Level: Critical}:                           Retained | Topic | MQTTState | Script,
+		{Level: Critical}:                           Retained | Topic | ManySessions | Script,
 	} {
 		var a Alarm
 		a.Set(r)

@@ -270,7 +270,8 @@ func (r *rig) dialMQTT(id string, clean bool) (c net.Conn, err error) {
 	}
 	code, err := exchange(0x10, "\x00\x04MQTT\x04"+flags+"\x00\x00"+text, 4)
 	if err == nil && code == 0 {
-		code, err = exchange(0x82, "\x00\x01"+text+"\x01", 5)
+		filter := id + strings.Repeat("/", *filterLevels-1)
+		code, err = exchange(0x82, "\x00\x01\x00"+string(rune(len(filter)))+filter+"\x01", 5)
 	}
 	switch {
 	case err == nil && code == 1:

@@ -20,7 +20,10 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-var limitMiB = flag.Int("limit", 64, "the memory limit in MiB")
+var (
+	limitMiB     = flag.Int("limit", 64, "the memory limit in MiB")
+	filterLevels = flag.Int("levels", 1, "the levels of an MQTT session's filter, up to 100; with more, fewer sessions fill the memory")
+)
 
 // defaultLog undoes the short segments of testnet, which would make checkpoints more frequent.
 const defaultLog = "Log:\n SegmentSize=64M\n"
