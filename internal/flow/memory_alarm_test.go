@@ -11,7 +11,7 @@ func (r *rig) setLevel(level alarm.Level) {
 }
 
 func TestFlowsDuringAMemoryAlarm(t *testing.T) {
-	scenario(t, "a timeout waits for refused replies", func(r *rig) {
+	scenario(t, "a fan-in completes its aggregations", func(r *rig) {
 		r.pair(8, 0)
 		r.start()
 		r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
@@ -19,10 +19,22 @@ func TestFlowsDuringAMemoryAlarm(t *testing.T) {
 		r.setLevel(alarm.Critical)
 		r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
 		r.pass(200)
-		r.equal("outputs during the alarm", r.depth("O.*"), 0)
+		r.want("O.OUT", "A=a B=b C=c")
+		r.finished()
+	})
+	scenario(t, "a timeout waits for a reply whose result is refused", func(r *rig) {
+		r.pair(8, 0)
+		r.put("O.OUT", "earlier")
+		r.start()
+		r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
+		r.reply("ABC")
+		r.setLevel(alarm.Critical)
+		r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
+		r.pass(200)
+		r.equal("outputs during the alarm", r.depth("O.*"), 1)
 		r.setLevel(alarm.Normal)
 		r.pass(200)
-		r.want("O.OUT", "A=a B=b C=c")
+		r.want("O.OUT", "earlier", "A=a B=b C=c")
 		r.finished()
 	})
 	scenario(t, "a stop saves a message that is not under syncpoint", func(r *rig) {

@@ -30,7 +30,11 @@ type Error struct {
 	RC    int32
 	Topic string // the string or object name that was refused, shortened for messages
 	Why   string
+
+	cause error // may be nil
 }
+
+func (e *Error) Unwrap() error { return e.cause }
 
 func (e *Error) Error() string { return fmt.Sprintf("topic %q: %s (reason %d)", e.Topic, e.Why, e.RC) }
 

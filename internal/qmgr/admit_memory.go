@@ -1,10 +1,13 @@
 package qmgr
 
 import (
+	"strings"
+
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 )
@@ -39,8 +42,16 @@ func (p *putting) addsToBacklog() bool {
 		return b.atAddress("", delaymsg.Queue)
 	case p.h.topic != nil:
 		return (p.pub.arrival == nil || !p.pub.arrival.passesClear) && b.ofSubscribers(p.pub)
+	case p.storesReply():
+		return false
 	}
 	return b.at(p.to.queue)
+}
+
+// storesReply reports whether a flow moves a reply to its aggregation. That adds nothing, and only completing aggregations frees them.
+func (p *putting) storesReply() bool {
+	name := p.to.queue.obj.Name
+	return p.c.opt.ApplType == mqi.MQAT_BROKER && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
 }
 
 // refuseForMemory counts a refusal, unless the connection only explains a put, and returns its cause.

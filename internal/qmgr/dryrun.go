@@ -64,7 +64,7 @@ func (d *DryRun) Put(ctx context.Context, m *Manager, who auth.Identity, od *mqi
 		d.Path = append(d.Path, o.Def())
 	}
 	if rc != 0 {
-		return mqi.E(p.op, p.object(), rc)
+		return p.failure(rc)
 	}
 	d.addPuts(p.unit)
 	return nil

@@ -43,6 +43,7 @@ func TestTimeComesFromClock(t *testing.T) {
 		"internal/network/group/sharing/node":      "it supervises etcd, whose timers cannot be replaced",
 		"internal/network/group/sharing/signal.go": "pauses between requests to etcd",
 		"internal/store/spool/turn.go":             "a pause between attempts to write to a full disk",
+		"internal/base/memory":                     "the process's memory is measured in real time",
 		"internal/admin/monitor/cpu.go":            "the process's CPU time is compared with real time",
 	}}.check(t)
 }
@@ -76,6 +77,7 @@ func TestLocksAreWatched(t *testing.T) {
 	rule{"sync", "Mutex RWMutex", "use a lock of internal/base/invariants", map[string]string{
 		"internal/base/invariants":                  "it implements the checked locks",
 		"internal/base/obs internal/base/clock":     "logging and reading the time are allowed under any lock, even a leaf",
+		"internal/base/memory/membudget":            "the budget may be read under any lock",
 		"internal/store/bolt_panic.go":              "these locks belong to bbolt",
 		"mq internal/client internal/client/libmqm": "the client libraries run outside the queue manager",
 	}}.check(t)

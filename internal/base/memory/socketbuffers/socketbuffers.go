@@ -5,8 +5,8 @@ package socketbuffers
 import (
 	"net"
 	"slices"
-	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 )
 
@@ -28,7 +28,7 @@ func Bound(client net.Conn) {
 
 // pool has the sockets whose buffers may grow.
 type pool struct {
-	mu      sync.Mutex
+	mu      invariants.Mutex
 	growing []*net.TCPConn
 }
 

@@ -20,7 +20,6 @@ import (
 const groupLimit = 512
 
 func fullSizeOnly(t *testing.T) {
-	testtier.Long(t)
 	if !testtier.FullSize() {
 		t.Skip("it needs make crash-memory")
 	}
@@ -60,6 +59,7 @@ func drainNumbered(t *testing.T, n *testnet.Node, accepted int) {
 }
 
 func TestAReplicatedQueueManagerFailsOverWhenFull(t *testing.T) {
+	testtier.Long(t)
 	fullSizeOnly(t)
 	group := testnet.NewReplicated(t, "QM1", "", nil)
 	group.LimitMemory(groupLimit)
@@ -87,6 +87,7 @@ func TestAReplicatedQueueManagerFailsOverWhenFull(t *testing.T) {
 }
 
 func TestAFullMemberDoesNotStopItsGroup(t *testing.T) {
+	testtier.Long(t)
 	fullSizeOnly(t)
 	full := testnet.New(t, "QM1", testnet.Options{Process: true, MemoryLimit: groupLimit, INI: defaultLog})
 	other := testnet.New(t, "QM2", testnet.Options{Process: true})
