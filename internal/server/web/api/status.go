@@ -4,7 +4,6 @@ package api
 type Status struct {
 	Name      string     `json:"name"`
 	Status    string     `json:"status"`
-	Version   string     `json:"version,omitempty"` // the release that runs
 	PID       int        `json:"pid"`
 	Socket    string     `json:"socket"`
 	Listeners []Listener `json:"listeners"`
@@ -18,6 +17,8 @@ type Status struct {
 
 	Instances []Instance `json:"instances,omitempty"` // only if a standby is permitted
 	NativeHA  *NativeHA  `json:"nativeHA,omitempty"`  // only if the queue manager is replicated
+
+	Version string `json:"version,omitempty"` // the release that runs; last, because scripts match the order of the other fields
 }
 
 // Instance is a process of a multi-instance queue manager.
