@@ -114,6 +114,10 @@ func (r *ruleRig) orDeadLetter(rc mqi.RC) mqi.RC {
 	return mqi.RC(dead.Reason)
 }
 
+func (r *ruleRig) committed(queue string) bool {
+	return !r.m.Lookup(ClassQueue, queue).Queue.Use().Uncommitted
+}
+
 // withGetter runs put while a getter waits on the queue BASE, or on dest if there is none.
 func (r *ruleRig) withGetter(put func(h Handle) error) mqi.RC {
 	name, c, x := r.dest, r.connect("getter"), &keeper{}
@@ -160,7 +164,7 @@ var queueRoutes = map[string]queueRoute{
 		err := r.c.PutAt(h, md, pmo, r.body, r.clk.Now().UnixMilli()+10)
 		r.eventually("the message is delivered", func() bool {
 			r.clk.Advance(100 * time.Millisecond)
-			return r.staged() == 0
+			return r.staged() == 0 && r.committed(delaymsg.Queue) && r.committed("DLQ")
 		})
 		return r.orDeadLetter(rcOf(err))
 	},
