@@ -21,9 +21,8 @@ func dropPackets(conn net.Conn) error {
 	if err != nil {
 		return err
 	}
-	dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-	controlErr := raw.Control(func(fd uintptr) {
-		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
+	controlErr := raw.Control(func(fd uintptr) { // no packet has this TTL; a socket filter would need privileges
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255)
 	})
 	return errors.Join(controlErr, err)
 }
