@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -138,7 +139,7 @@ func (cs *Connections) awaitDisconnects(ctx context.Context) {
 // breakAll ends every connection and admits no more.
 func (cs *Connections) breakAll() {
 	cs.stopping.Store(true)
-	for _, c := range cs.list() {
+	for c := range membudget.Waves(slices.Values(cs.list())) {
 		c.breakWith(mqi.MQRC_Q_MGR_STOPPING)
 	}
 }

@@ -469,7 +469,7 @@ func (c *conv) connect(m call, b *wire.Conn) error {
 		c.k.sayQuiesce(a)
 	}
 	if c.k.s.dismissing.Load() {
-		c.k.dismiss()
+		c.k.s.dismiss(c.k)
 	}
 	return c.k.startEarly()
 }

@@ -2,6 +2,7 @@ package fap
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -19,19 +20,19 @@ const (
 // Dismiss disconnects every client that stays beyond its grace period, including those that connect later. It does not wait.
 func (s *Server) Dismiss() {
 	s.dismissing.Store(true)
-	for _, k := range s.allSockets() {
-		if k.connected.Load() {
-			k.dismiss()
-		}
-	}
+	s.dismiss(slices.DeleteFunc(s.allSockets(), func(k *socket) bool { return !k.connected.Load() })...)
 }
 
-// dismiss starts the grace period of a client, unless it has begun.
-func (k *socket) dismiss() {
-	if !k.dismissed.Swap(true) {
-		start := k.s.opt.Clock.Now()
-		k.aside("stop", func() error { k.disconnectAfterGrace(start); return nil })
+// dismiss starts the grace period of clients, unless it has begun.
+func (s *Server) dismiss(sockets ...*socket) {
+	var fresh []*socket
+	for _, k := range sockets {
+		if k.dismissed.CompareAndSwap(false, true) {
+			fresh = append(fresh, k)
+		}
 	}
+	start := s.opt.Clock.Now()
+	asideEach(fresh, "stop", func(k *socket) { k.disconnectAfterGrace(start) })
 }
 
 // disconnectAfterGrace closes the socket between calls, as a move does, so that no reply with a message is cut off.

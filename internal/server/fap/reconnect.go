@@ -2,8 +2,10 @@ package fap
 
 import (
 	"errors"
+	"slices"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -41,7 +43,7 @@ func (s *Server) Reconnect() int {
 	var moves sync.WaitGroup
 	defer moves.Wait()
 	n := 0
-	for _, k := range s.allSockets() {
+	for k := range membudget.Waves(slices.Values(s.allSockets())) {
 		if k.again.Load() && k.ctx.Err() == nil && !k.left.Load() { // one that ends already is not sent away, and perhaps has connected again
 			n++
 			moves.Go(k.sendAway)

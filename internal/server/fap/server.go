@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -98,18 +99,26 @@ func Serve(ctx context.Context, l net.Listener, b Backend, o Options) error {
 // ended. Those of other listeners go on.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
+	serving, endAll := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { l.Close() })
 	var own sync.WaitGroup
 	defer own.Wait()
 	defer stop()
-	defer cancel()
+	defer func() {
+		cancel()
+		accepted := slices.DeleteFunc(s.allSockets(), func(k *socket) bool { return k.serving != serving })
+		for k := range membudget.Waves(slices.Values(accepted)) {
+			k.cancel(context.Cause(ctx))
+		}
+		endAll(context.Cause(ctx))
+	}()
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil && s.Sockets() >= s.opt.MaxSockets:
 			s.full(nc)
 		case err == nil:
-			k := newSocket(ctx, s, nc)
+			k := newSocket(serving, s, nc)
 			s.mu.Lock()
 			s.sockets[k] = struct{}{}
 			s.mu.Unlock()
@@ -151,9 +160,28 @@ func (s *Server) Quiesce(a wire.Action) {
 	s.mu.Lock()
 	s.quiesce = a
 	s.mu.Unlock()
-	for _, k := range s.allSockets() {
-		k.aside("quiesce", func() error { k.sayQuiesce(a); return nil })
+	asideEach(s.allSockets(), "quiesce", func(k *socket) { k.sayQuiesce(a) })
+}
+
+// asideEach runs fn in a goroutine of each socket, and does not wait. When memory is short, only some run at once.
+func asideEach(sockets []*socket, name string, fn func(*socket)) {
+	if !membudget.Short() {
+		for _, k := range sockets {
+			k.aside(name, func() error { fn(k); return nil })
+		}
+		return
 	}
+	slots := make(chan struct{}, membudget.WaveSize)
+	release := func() { <-slots }
+	go func() { // it ends soon after the sockets
+		for k := range membudget.Waves(slices.Values(sockets)) {
+			slots <- struct{}{}
+			started := k.aside(name, func() error { defer release(); fn(k); return nil })
+			if !started {
+				release()
+			}
+		}
+	}()
 }
 
 func (s *Server) allSockets() []*socket {

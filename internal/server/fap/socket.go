@@ -37,15 +37,16 @@ const (
 type socket struct {
 	backend Backend
 
-	s      *Server
-	nc     net.Conn
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	in     inBuffer
-	turn   turn // of the reader
-	asm    wire.Assembler
-	wg     sync.WaitGroup
-	room   *semaphore.Weighted // bytes of messages that wait for their turn; the reader waits when it is used up
+	s       *Server
+	nc      net.Conn
+	serving context.Context // of the call of Serve that has accepted it
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	in      inBuffer
+	turn    turn // of the reader
+	asm     wire.Assembler
+	wg      sync.WaitGroup
+	room    *semaphore.Weighted // bytes of messages that wait for their turn; the reader waits when it is used up
 
 	spooling map[*conv]struct{} // conversations with an incoming spool; the reader's
 	overflow spool.Turn
@@ -111,7 +112,8 @@ func styleOf(h wire.Header) style {
 }
 
 func newSocket(ctx context.Context, s *Server, nc net.Conn) *socket {
-	k := &socket{s: s, backend: s.backend, nc: nc, convs: map[uint32]*conv{}, fewer: make(chan struct{}, 1), ended: make(chan struct{})}
+	k := &socket{s: s, backend: s.backend, nc: nc, serving: ctx, convs: map[uint32]*conv{},
+		fewer: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.ctx, k.cancel = context.WithCancelCause(ctx)
 	k.out.init(nc, &k.wg, k.writeFailed, k.hasRoom)
 	k.turn.home = k

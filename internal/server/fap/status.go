@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -110,15 +111,17 @@ var errStopped = errors.New("the channel was stopped")
 // Either way open units of work are backed out. New instances are the backend's to refuse.
 func (s *Server) Stop(match func(*Instance) bool, force bool) int {
 	all, conns := s.matching(match, !force)
-	for _, k := range all {
+	var fresh []*socket
+	for k := range membudget.Waves(slices.Values(all)) {
 		already := k.stopping.Swap(true)
 		if force {
 			k.cancel(errStopped)
 		} else if !already {
-			k.aside("quiesce", func() error { k.sayQuiesce(wire.StopQuiesce); return nil })
-			k.dismiss()
+			fresh = append(fresh, k)
 		}
 	}
+	asideEach(fresh, "quiesce", func(k *socket) { k.sayQuiesce(wire.StopQuiesce) })
+	s.dismiss(fresh...)
 	for _, c := range conns {
 		c.QuiesceChannel()
 	}
@@ -146,12 +149,13 @@ func (s *Server) matching(match func(*Instance) bool, tell bool) (all []*socket,
 }
 
 // aside runs fn in a goroutine of the socket's, unless that has ended: a client that reads nothing holds up nobody.
-func (k *socket) aside(name string, fn func() error) {
+func (k *socket) aside(name string, fn func() error) (started bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.closed {
 		k.spawn(name, fn)
 	}
+	return !k.closed
 }
 
 // lastCode is what a client is told before its socket is closed for the reason given.

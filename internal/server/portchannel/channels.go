@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -131,7 +132,7 @@ func (s *Set) Close() {
 	s.running = false
 	for _, ch := range s.allChannels() {
 		s.closePort(ch)
-		for c := range s.clientsOf(ch) {
+		for c := range membudget.Waves(maps.Keys(s.clientsOf(ch))) {
 			c.Disconnect(Ending)
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
@@ -224,12 +226,10 @@ func (s *Set) purgeCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 
 // disconnect ends the matching connections, waits until they have gone, and returns their number.
 func (s *Set) disconnect(ch *Channel, clientID, host string, why Cause) int {
-	var ending []chan struct{}
-	for c, done := range s.clientsOf(ch) {
-		if c.matches(clientID, host) {
-			c.Disconnect(why)
-			ending = append(ending, done)
-		}
+	ending := s.clientsOf(ch)
+	maps.DeleteFunc(ending, func(c *Socket, _ chan struct{}) bool { return !c.matches(clientID, host) })
+	for c := range membudget.Waves(maps.Keys(ending)) {
+		c.Disconnect(why)
 	}
 	for _, done := range ending {
 		<-done

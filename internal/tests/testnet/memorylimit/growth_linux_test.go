@@ -149,3 +149,21 @@ func (r *rig) growAndOperate(phases [][]growth, first, second string) {
 		t.Errorf("top or the metrics do not show the alarm: %.1000s", top)
 	}
 }
+
+func TestManyConnectionsCanBeEnded(t *testing.T) {
+	testtier.Long(t)
+	r := startRig(t, testnet.Options{})
+	for _, end := range []func(){r.stopChannel, r.Quiesce} {
+		if err := connections.grow(r, connections.name); !isRefusal(err) {
+			t.Fatal(err)
+		}
+		end()
+		r.after("their end")
+		r.endClients()
+	}
+}
+
+func (r *rig) stopChannel() {
+	r.MQSC("STOP CHANNEL(APP) STATUS(INACTIVE)")
+	within(r.t, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
+}
