@@ -1,5 +1,7 @@
 package alarm
 
+import "github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+
 // stepsPerCheck is the length of a request that is never refused, because it may be the remedy.
 const stepsPerCheck = 32
 
@@ -15,8 +17,10 @@ type Request struct {
 func (a *Alarm) Watch(work Work) Request { return Request{alarm: a, work: work} }
 
 // Remeasure is for a request that has just dropped much memory, and whose next step must not be refused because of it.
+// The memory returns to the system, where another process of the cgroup may need it.
 func (a *Alarm) Remeasure() {
-	if a.Last().Level != Normal && a.Collect != nil {
+	r := a.Last()
+	if (r.Level != Normal || r.Limited && membudget.Held() > r.Limit/3) && a.Collect != nil {
 		a.Collect()
 	}
 }

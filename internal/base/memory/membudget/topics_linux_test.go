@@ -61,9 +61,29 @@ func (l *leak) publish(topic func(int) string, count int, m *mq.Message, o mq.Pu
 
 // sample checks that queues work, and notes the memory that the kernel could not reclaim. That leaves out the program and mapped files.
 func (l *leak) sample() {
-	l.node.Put("Q", "served")
-	l.node.Get("Q")
+	q, err := l.conn.Open(l.Context(), "Q", mq.Output|mq.InputShared) // a new connection may be refused
+	check(l.T, err)
+	check(l.T, q.Put(l.Context(), mq.NewText("served"), mq.PutOptions{}))
+	_, err = q.Get(l.Context(), mq.GetOptions{})
+	check(l.T, err)
+	check(l.T, q.Close(l.Context()))
 	l.peak = l.node.PeakUnderLimit()
+}
+
+// clearThird ends the alarm, which refuses subscriptions. It keeps the first and the last publication.
+func (l *leak) clearThird(topic func(int) string, accepted int) {
+	var script strings.Builder
+	for i := 1; i <= accepted/3; i++ {
+		fmt.Fprintf(&script, "CLEAR TOPICSTR('%s') CLRTYPE(RETAINED)\n", topic(i))
+		if script.Len() > 64<<10 || i == accepted/3 {
+			l.node.MQSC("%s", &script)
+			script.Reset()
+		}
+	}
+	testnet.Eventually(l, "the end of the alarm", func() bool {
+		_, err := l.node.TryMQSC("DEFINE QLOCAL(AFTER)")
+		return err == nil
+	})
 }
 
 func (l *leak) checkPeak(accepted int) {
@@ -107,15 +127,15 @@ func TestRetainedTopicsAreRefusedNearTheHardLimit(t *testing.T) {
 			if persistence == mq.Persistent {
 				l.node.Kill()
 				l.node.Start()
-				l.conn = l.node.Connect()
-				l.sample()
 			}
 			l.node.WaitDepth("SYSTEM.RETAINED.PUB.QUEUE", accepted)
+			l.node.Request("GET", "/qmgrd/branches")
+			l.clearThird(topic, accepted)
+			l.conn = l.node.Connect()
 			for _, i := range []int{0, accepted - 1} {
 				l.node.MQSC("DEFINE SUB(S) TOPICSTR('%s') DEST(Q)\nDELETE SUB(S)", topic(i))
 				l.node.Get("Q")
 			}
-			l.node.Request("GET", "/qmgrd/branches")
 			l.node.MQSC("CLEAR TOPICSTR('leak/#') CLRTYPE(RETAINED)")
 			l.sample()
 			testnet.Eventually(t, "room after the clear", func() bool {

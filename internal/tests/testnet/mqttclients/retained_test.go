@@ -94,7 +94,9 @@ func TestLiveMessagesDoNotCrowdOutTheRetainedTree(t *testing.T) {
 			p.sendAll(tree(treeSize, strings.Repeat("o", 1000))...)
 			c := s.dial("c").subscribe(1, "r/#").subscribe(1, "live") // it stalls at its window
 			for _, size := range []int{200_000, 2000, 0} {            // the last ones leave no space
-				p.sendAll(slices.Repeat([]message{{topic: "live", body: strings.Repeat("x", size)}}, 150)...)
+				for range 10 { // so that each part fits in a WebSocket frame
+					p.sendAll(slices.Repeat([]message{{topic: "live", body: strings.Repeat("x", size)}}, 15)...)
+				}
 			}
 			for i := range treeSize {
 				if m := c.receive(); !m.retain {
