@@ -7,7 +7,10 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -42,4 +45,40 @@ func BenchmarkCost(b *testing.B) {
 			b.ReportMetric((r.used()-before)/count, "bytes/each")
 		})
 	}
+}
+
+// BenchmarkNearTheAlarm compares 16 producers and 16 consumers of persistent messages, far from the limit and just below the level Full.
+func BenchmarkNearTheAlarm(b *testing.B) {
+	r := startRig(b, testnet.Options{})
+	r.MQSC("DEFINE QLOCAL(BUSY)")
+	b.Run("far", r.exchange)
+	if err := groupedBacklog.grow(r, groupedBacklog.name); !isRefusal(err) {
+		b.Fatal(err)
+	}
+	r.SetMemoryLimit(*limitMiB * 108 / 100)
+	within(b, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
+	b.Run("near", r.exchange)
+}
+
+func (r *rig) exchange(b *testing.B) {
+	const pairs = 16
+	var clients errgroup.Group
+	for i := range 2 * pairs {
+		c, q, err := r.open("BUSY", mq.Output|mq.InputShared)
+		check(b, err)
+		clients.Go(func() (err error) {
+			defer c.Close()
+			body := strings.Repeat("x", 2048)
+			for n := 0; n <= b.N/pairs && err == nil; n++ {
+				if i < pairs {
+					err = q.Put(r.ctx, message(body, mq.Persistent), mq.PutOptions{})
+				} else {
+					_, err = q.Get(r.ctx, mq.GetOptions{Wait: testnet.Timeout})
+				}
+			}
+			return err
+		})
+	}
+	check(b, clients.Wait())
+	b.ReportMetric(r.used()/(1<<20), "MiB")
 }
