@@ -24,6 +24,8 @@ type lastPublished struct {
 	head  msghead.Head
 	pmo   mqi.PMO // as it was given
 
+	matched bool // the last repetition had subscribers, so the next is sent without a look for them first
+
 	change  retain.Change
 	encoded []byte
 	folder  []byte // see publication.spare
@@ -42,7 +44,7 @@ func (p *putting) runOnce(qm *Def) error {
 		return p.run()
 	}
 	last := &p.c.put1.last
-	last.qm, last.pmo, p.attrs = qm, *p.pmo, &last.attrs
+	last.qm, last.pmo, last.matched, p.attrs = qm, *p.pmo, false, &last.attrs
 	err := p.run()
 	if err == nil && p.reused != nil && (p.matched == 0 && p.head.Props == nil || p.c.opt.topicClient != nil) && p.head.Expire == 0 &&
 		!p.persistent() && !p.c.spillFailed {
@@ -72,7 +74,7 @@ func (c *Conn) put1Again(by any, topic string, body []byte) (done bool, err erro
 		return false, nil
 	}
 	seen := subs.retain.Subscriptions()
-	subscribed := subs.tree.MayMatch(topic)
+	subscribed := last.matched && by != nil || subs.tree.MayMatch(topic)
 	if subscribed && (by == nil || last.pmo.Options&mqi.MQPMO_RETAIN != 0) || len(body) > m.limits().maxMsgL ||
 		!subscribed && len(body) > retain.InlineBody {
 		return false, nil
@@ -148,6 +150,7 @@ func (c *Conn) sendAgain(by any, topic topicHandle, body []byte) error {
 	p.describePublication(pub, &last.attrs)
 	pub.spare, last.folder = last.folder, nil
 	err := p.send()
+	last.matched = p.matched > 0
 	if err == nil {
 		p.countPublication(now)
 		if cap(pub.beside) <= maxKeptFolder {

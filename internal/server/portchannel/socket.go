@@ -86,6 +86,7 @@ type Socket struct {
 	loggedIn       atomic.Bool
 	received, sent atomic.Int64
 	lastMessage    atomic.Int64 // in either direction, in Unix seconds
+	readIsNoted    atomic.Bool  // lastMessage has been set since the last read
 
 	// These belong to the goroutine that reads.
 	ReadBy   time.Time // unless it is zero, a further deadline for Read
@@ -151,6 +152,7 @@ func (s *Socket) RenewReadDeadline() error {
 
 // ReadByDeadline is the second half of Read. It serves a layer below the protocol, whose own traffic must not extend the idle timeout.
 func (s *Socket) ReadByDeadline(p []byte) (int, error) {
+	defer s.readIsNoted.Store(false)
 	if len(s.ahead) == 0 {
 		return s.nc.Read(p)
 	}
@@ -288,7 +290,10 @@ func (s *Socket) LoggedIn() bool { return s.loggedIn.Load() }
 // CountReceived counts messages that the client has put.
 func (s *Socket) CountReceived(n int) {
 	s.received.Add(int64(n))
-	s.noteMessages(n)
+	if n > 0 && !s.readIsNoted.Load() { // the messages of one read share its time
+		s.readIsNoted.Store(true)
+		s.noteMessages(n)
+	}
 	s.Channel.Received.Add(int64(n))
 }
 
