@@ -126,8 +126,24 @@ func parseNumber(text string) int64 {
 	return onlyIf(err == nil, n)
 }
 
-func (s *scrape) channels() ([]channel, error) {
-	clients := admin.ClientChannels(s.manager, s.manager.List("*", qmgr.ClassChannel))
+// clientBytes is the memory that an instance of a server-connection channel takes during a scrape.
+const clientBytes = 2 << 10
+
+// clients leaves out the newest instances of a channel if memory is too short for all. It adds those to instances.
+func (s *scrape) clients(instances map[string]int64) []admin.ClientChannel {
+	rows, previous := s.manager.Alarm.Rows(clientBytes), ""
+	return slices.DeleteFunc(admin.ClientChannels(s.manager, s.manager.List("*", qmgr.ClassChannel)), func(c admin.ClientChannel) bool {
+		omit := rows <= 0 && c.Name == previous
+		rows, previous = rows-1, c.Name
+		if omit {
+			instances[c.Name]++
+			s.truncated = true
+		}
+		return omit
+	})
+}
+
+func (s *scrape) channels(clients []admin.ClientChannel) ([]channel, error) {
 	all := make([]channel, len(clients))
 	for i, c := range clients {
 		all[i] = clientChannel(c)
@@ -179,12 +195,11 @@ func (s *scrape) channelLabels(c *channel) []string {
 		"sslciph", label(c.cipher), "type", strings.TrimPrefix(channelType, "MQCHT_")}
 }
 
-func (s *scrape) writeChannels() error {
-	all, err := s.channels()
+func (s *scrape) writeChannels(clients []admin.ClientChannel, instances map[string]int64) error {
+	all, err := s.channels(clients)
 	if err != nil {
 		return err
 	}
-	instances := map[string]int64{}
 	for i := range all {
 		instances[all[i].name] += oneIf(all[i].squashedStatus() != 0)
 	}

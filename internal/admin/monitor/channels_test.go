@@ -48,7 +48,8 @@ func TestClientCountersAgreeWithChannelStatus(t *testing.T) {
 		{Channel: "A", Number: 1, ConnName: "192.0.2.2", Stopping: true, Started: now},
 	}})
 	want := run("DISPLAY CHSTATUS(*) ALL")
-	got, err := (&scrape{ctx: t.Context(), manager: m}).channels()
+	s := &scrape{ctx: t.Context(), manager: m}
+	got, err := s.channels(s.clients(nil))
 	if err != nil || len(got) != 3 || len(want) != 3 {
 		t.Fatalf("%d channels scraped and %d displayed, want 3: %v", len(got), len(want), err)
 	}

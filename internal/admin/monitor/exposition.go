@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -77,8 +78,10 @@ func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) 
 		s.writeSubscriptions()
 	}
 	s.writeBranches()
-	s.writeManager()
-	if err := s.writeChannels(); err != nil {
+	instances := map[string]int64{}
+	clients := s.clients(instances)
+	s.writeManager() // it reports whether anything was left out
+	if err := s.writeChannels(clients, instances); err != nil {
 		return err
 	}
 	return out.Flush()
@@ -92,6 +95,7 @@ func writeFamilies[T any](s *scrape, objects []T, labelsOf func(*T) []string, me
 	labels := make([]string, len(objects))
 	var line []byte
 	for i := range objects {
+		membudget.BrakeSometimes()
 		line = s.encoder.appendLabels(line[:0], labelsOf(&objects[i]))
 		labels[i] = string(line)
 	}

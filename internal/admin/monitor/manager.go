@@ -34,7 +34,7 @@ func (s *scrape) writeManager() {
 		{"ibmmq_qmgr_log_logical_written_bytes_total", counter, "Bytes written to the log.", count(current.Store.BytesWritten)},
 		{"qmgrd_topic_nodes", gauge, "Nodes in the topic tree (TPCOUNT).", func(*status) int64 { return int64(topics) }},
 		{"qmgrd_subscriptions", gauge, "Subscriptions (SUBCOUNT).", func(*status) int64 { return int64(subscriptions) }},
-		{"qmgrd_metrics_truncated", gauge, "1 if topics, subscriptions or queues were left out of this scrape.",
+		{"qmgrd_metrics_truncated", gauge, "1 if topics, subscriptions, queues or clients were left out of this scrape.",
 			func(*status) int64 { return oneIf(s.truncated) }},
 	})
 	writeFamilies(s, []qmgr.Totals{totals}, func(*qmgr.Totals) []string { return labels(nil) }, callMetrics)

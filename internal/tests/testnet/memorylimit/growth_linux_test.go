@@ -104,6 +104,12 @@ func (r *rig) checkCounts(growths []growth) {
 
 var someRefusals = regexp.MustCompile(`qmgrd_memory_refusals_total\S* [1-9]`)
 
+var appInstances = regexp.MustCompile(`ibmmq_channel_cur_inst\{channel="APP".*\} (\d+)`)
+
+func (r *rig) count(display string) string {
+	return fmt.Sprint(strings.Count(r.MQSC("DISPLAY %s", display), "STATUS(RUNNING)"))
+}
+
 // growAndOperate then gets two messages, and looks at the queue manager as an operator would.
 func (r *rig) growAndOperate(phases [][]growth, first, second string) {
 	t := r.t
@@ -143,6 +149,9 @@ func (r *rig) growAndOperate(phases [][]growth, first, second string) {
 		return r.Request(http.MethodGet, path)
 	}
 	top, metrics := page("/qmgrd/top"), page("/metrics")
+	if instances := appInstances.FindSubmatch(metrics); instances == nil || string(instances[1]) != r.count("CHSTATUS(APP)") {
+		t.Errorf("the metrics count the instances of a channel as %q", instances)
+	}
 	page("/qmgrd/branches")
 	page("/qmgrd/overview")
 	if refused && (!strings.Contains(string(top), "memory level is") || !someRefusals.Match(metrics)) {
