@@ -15,7 +15,8 @@ import (
 
 // The one way onto a queue. Every route finds a target, and calls its admit and then its place. admit has the rules that follow from
 // the definitions. Those that depend on the queue's state, such as MAXDEPTH, are in Queue.refusal, because they need its lock.
-// The memory alarm judges a put with all its copies, in admit_memory.go. TestEveryRouteFollowsTheQueueRules runs every route against every rule.
+// The memory alarm judges a put with all its copies, in admit_memory.go.
+// TestEveryRouteFollowsTheQueueRules runs every route against every rule.
 
 // target is the local queue that a message is put on.
 type target struct {

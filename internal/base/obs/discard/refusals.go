@@ -40,8 +40,9 @@ var (
 	PutDisabled = refusal("put_disabled", "puts are disabled", "set PUT(ENABLED) on the queue, or PUB(ENABLED) on the topic", 2051, 2268)
 	GetDisabled = refusal("get_disabled", "gets are disabled", "set GET(ENABLED) on the queue and its alias", 2016)
 	QueueFull   = refusal("queue_full", "the queue is full", "start its consumer or channel, or raise MAXDEPTH", 2053)
-	NoSpace     = refusal("no_space", "the queue has reached MAXFSIZE, or the disk is full", "get messages, raise MAXFSIZE or free disk space", 2056)
-	NoMemory    = refusal("no_memory", "memory is short, or one unit of work has too much retained data",
+	NoSpace     = refusal("no_space", "the queue has reached MAXFSIZE, or the disk is full",
+		"get messages, raise MAXFSIZE or free disk space", 2056)
+	NoMemory = refusal("no_memory", "memory is short, or one unit of work has too much retained data",
 		"consume messages, remove unused objects and connections, raise the memory limit, or commit sooner", 2071)
 	TooBigForQueue   = refusal("too_big_for_queue", "the message is longer than MAXMSGL of the queue", "raise it; on a transmission queue, the header takes 428 bytes more", 2030)
 	TooBigForQMgr    = refusal("too_big_for_qmgr", "the message is longer than MAXMSGL of the queue manager", "raise it", 2031)

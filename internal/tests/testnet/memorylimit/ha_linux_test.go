@@ -93,7 +93,8 @@ func TestAFullMemberDoesNotStopItsGroup(t *testing.T) {
 	other := testnet.New(t, "QM2", testnet.Options{Process: true})
 	var earlier []node.Config
 	for _, n := range []*testnet.Node{full, other} { // the first is the only voter
-		c := node.Config{Group: "QSG", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir), Listen: testnet.FreeAddr(t), LeaseSeconds: 60}
+		c := node.Config{Group: "QSG", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir),
+			Listen: testnet.FreeAddr(t), LeaseSeconds: 60}
 		check(t, node.Create(t.Context(), &c, "", earlier))
 		earlier = append(earlier, c)
 		n.Start()
