@@ -90,7 +90,7 @@ func (r *ruleRig) message(options int32) (*mqi.MD, *mqi.PMO) {
 	return &md, &pmo
 }
 
-func queueOD(name string) *mqi.OD {
+func destinationOD(name string) *mqi.OD {
 	od := mqi.DefaultOD()
 	od.ObjectName = name
 	return &od
@@ -155,7 +155,7 @@ var queueRoutes = map[string]queueRoute{
 		md, pmo := r.message(0)
 		return rcOf(r.c.Put(bg, h, md, pmo, r.body))
 	},
-	"put1": func(r *ruleRig) mqi.RC { return r.put1(queueOD(r.dest), 0) },
+	"put1": func(r *ruleRig) mqi.RC { return r.put1(destinationOD(r.dest), 0) },
 	"list": func(r *ruleRig) mqi.RC { return r.put1(new(listOf(r.dest)), 0) },
 	"delayed": func(r *ruleRig) mqi.RC {
 		h := openFor(r.t, r.c, r.dest, mqi.MQOO_OUTPUT)
@@ -187,7 +187,7 @@ var queueRoutes = map[string]queueRoute{
 	"report": func(r *ruleRig) mqi.RC {
 		md, pmo := r.message(0)
 		md.Report, md.ReplyToQ, md.ReplyToQMgr = mqi.MQRO_COA_WITH_FULL_DATA, r.dest, "QM1"
-		return r.orDeadLetter(rcOf(r.c.Put1(bg, queueOD("SOURCE"), md, pmo, r.body)))
+		return r.orDeadLetter(rcOf(r.c.Put1(bg, destinationOD("SOURCE"), md, pmo, r.body)))
 	},
 	"event": func(r *ruleRig) mqi.RC {
 		before := r.m.Discards().Count(discard.EventMessage)
@@ -238,7 +238,7 @@ var queueRoutes = map[string]queueRoute{
 	},
 	"stream": func(r *ruleRig) mqi.RC {
 		r.alterQueue("SOURCE", "STREAMQ", r.dest, "STRMQOS", "MUSTDUP")
-		return r.put1(queueOD("SOURCE"), 0)
+		return r.put1(destinationOD("SOURCE"), 0)
 	},
 }
 
@@ -326,7 +326,7 @@ var ruleChecks = map[string]func(r *ruleRig) string{
 	},
 	"temporary": func(r *ruleRig) string {
 		r.ok("DEFINE QMODEL(TEMP) DEFTYPE(TEMPDYN) SHARE")
-		od := queueOD("TEMP")
+		od := destinationOD("TEMP")
 		od.DynamicQName, r.persistent = "BASE", true
 		_, err := r.c.Open(bg, od, mqi.MQOO_OUTPUT)
 		wantRC(r.t, err, 0)
