@@ -263,13 +263,13 @@ func (r *ruleRig) applied(queue string, test func(index.Entry) bool) string {
 	if got := r.outcome(); got != "ok" {
 		return got
 	}
-	q, result := r.m.Lookup(ClassQueue, queue).Queue, "-"
-	q.under(func() {
-		if e, found := q.msgs.Oldest(); found {
-			result = yesOrNo(test(e))
-		}
-	})
-	return result
+	var oldest index.Entry
+	q, found := r.m.Lookup(ClassQueue, queue).Queue, false
+	q.under(func() { oldest, found = q.msgs.Oldest() })
+	if !found {
+		return "-"
+	}
+	return yesOrNo(test(oldest))
 }
 
 func yesOrNo(yes bool) string {
