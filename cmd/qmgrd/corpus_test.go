@@ -17,7 +17,7 @@ import (
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+), syntax errors: (\d+), failed: (\d+)`)
 
-// own are our counts where the corpus leaves them open (docs/reference/compatibility.md): 27 needs a queue-sharing group, which
+// own are our counts where the corpus leaves them open (docs/compatibility.md): 27 needs a queue-sharing group, which
 // a new manager is not in; 31 is uncertain by intent.
 var own = map[string]string{"27-queue-sharing-group.mqsc": "5 0 3", "31-uncertain.mqsc": "13 7 1"}
 

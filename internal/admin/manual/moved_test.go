@@ -18,7 +18,7 @@ func TestPagesOfEarlierReleasesKeepTheirNames(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"docs/compatibility.md":          "reference/compatibility",
+		"docs/compatibility.md":          "compatibility",
 		"persistence":                    "guarantees#what-survives-a-stop",
 		"message-loss#discards":          "reference/message-loss#discards",
 		"docs/Upgrade.md#Mixed-Versions": "reference/older-releases#mixed-versions",

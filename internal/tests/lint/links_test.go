@@ -22,7 +22,7 @@ var (
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// compatibilityProse holds parts of docs/reference/compatibility.md. Their links are checked in that page.
+// compatibilityProse holds parts of docs/compatibility.md. Their links are checked in that page.
 const compatibilityProse = "internal/mqsc/attr/effects/prose"
 
 // pageText returns a Markdown page without its fenced code.

@@ -141,12 +141,12 @@ func TestPageIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(root + "/docs/reference/compatibility.md")
+	got, err := os.ReadFile(root + "/docs/compatibility.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("docs/reference/compatibility.md is not current: go generate ./internal/mqsc/attr")
+		t.Error("docs/compatibility.md is not current: go generate ./internal/mqsc/attr")
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // intro is the piece that the page begins with.
 const intro = "introduction.md"
 
-// Page makes docs/reference/compatibility.md: the introduction, the table of commands, and the folder's pieces, sorted by name.
+// Page makes docs/compatibility.md: the introduction, the table of commands, and the folder's pieces, sorted by name.
 func Page(t *Table, pieces string) ([]byte, error) {
 	names, err := filepath.Glob(filepath.Join(pieces, "*.md"))
 	if err != nil {
