@@ -3,9 +3,12 @@ package pubsub
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 )
@@ -108,4 +111,26 @@ func TestHardLimitRefusesOnlyWhatCannotBeRemoved(t *testing.T) {
 		subscribe(t, tr, "after/the/alarm")
 		must(t, tr.Check())
 	}
+}
+
+// CLEAR TOPICSTR goes in the order of hashes, so the last topics are scattered over all of the tree's memory.
+func TestAClearedTreeReturnsItsMemoryWhenThatIsShort(t *testing.T) {
+	const limit, topics = 16 << 20, 30_000
+	tr, _ := newTree(t, time.Hour)
+	for i := range topics {
+		_, _, err := tr.SetRetained(fmt.Sprint("fleet/", i, "/status"), Retention{Ref: 2})
+		must(t, err)
+	}
+	a := new(alarm.Alarm)
+	a.Set(alarm.Reading{Level: alarm.Full, Limited: true, Short: true, Limit: limit})
+	tr.limit.Limits = Limits{Alarm: a}
+	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(topics) {
+		tr.ClearRetained(fmt.Sprint("fleet/", i, "/status"))
+		tr.relieve()
+	}
+	parts := slices.DeleteFunc(slices.Clone(tr.mem.parts), func(part *[slabPart]Node) bool { return part == nil })
+	if kept := len(parts) * slabPart * int(unsafe.Sizeof(Node{})); kept > limit/minShare {
+		t.Errorf("%d topics keep %d bytes", tr.Count(), kept)
+	}
+	must(t, tr.Check())
 }

@@ -16,6 +16,7 @@ type slab[T any] struct {
 	n     []uint16 // used entries of each part
 	room  []uint32 // parts that are not full
 	empty int      // 1 + the empty part that is kept for what comes next; 0: none is
+	free  int      // unused entries of the parts that have memory
 }
 
 func (s *slab[T]) at(i uint32) *T { return &s.parts[i/slabPart][i%slabPart] }
@@ -29,7 +30,9 @@ func (s *slab[T]) add() (uint32, *T) {
 	p := s.room[len(s.room)-1]
 	if s.parts[p] == nil {
 		s.parts[p] = new([slabPart]T)
+		s.free += slabPart
 	}
+	s.free--
 	if s.empty == int(p)+1 {
 		s.empty = 0
 	}
@@ -51,6 +54,7 @@ func (s *slab[T]) remove(i uint32) {
 	p, k := i/slabPart, i%slabPart
 	var none T
 	s.parts[p][k] = none
+	s.free++
 	s.used[p][k/64] &^= 1 << (k % 64)
 	if s.n[p] == slabPart {
 		s.room = append(s.room, p)
@@ -63,6 +67,7 @@ func (s *slab[T]) remove(i uint32) {
 		return
 	}
 	s.parts[p] = nil
+	s.free -= slabPart
 }
 
 // refs numbers what few nodes have, from 1; number 0 is nil. It is what the collector does look into.

@@ -55,7 +55,7 @@ func TestSlab(t *testing.T) {
 
 func checkSlab(t *testing.T, s *slab[uint64], want int) {
 	t.Helper()
-	n, room := 0, map[uint32]bool{}
+	n, free, room := 0, 0, map[uint32]bool{}
 	for _, p := range s.room {
 		if room[p] {
 			t.Fatalf("part %d is listed twice", p)
@@ -64,6 +64,9 @@ func checkSlab(t *testing.T, s *slab[uint64], want int) {
 	}
 	for p := range s.parts {
 		n += int(s.n[p])
+		if s.parts[p] != nil {
+			free += slabPart - int(s.n[p])
+		}
 		if full := s.n[p] == slabPart; full == room[uint32(p)] {
 			t.Fatalf("part %d has %d entries and is listed as one with room: %t", p, s.n[p], room[uint32(p)])
 		}
@@ -71,8 +74,8 @@ func checkSlab(t *testing.T, s *slab[uint64], want int) {
 			t.Fatalf("part %d has %d entries and no memory", p, s.n[p])
 		}
 	}
-	if n != want {
-		t.Fatalf("%d entries, want %d", n, want)
+	if n != want || free != s.free {
+		t.Fatalf("%d entries, want %d; %d free entries, counted as %d", n, want, free, s.free)
 	}
 }
 
