@@ -73,7 +73,8 @@ func (r *rig) survive(phases ...[]growth) {
 			g.remedy(r, r.added[g.name])
 		}
 	}
-	within(t, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
+	// A growth may have been refused just below Full, so the level alone does not show that the remedy has worked.
+	within(t, "the return of the memory", func() bool { return r.used() < 0.7*float64(*limitMiB<<20) && level(r.Node) == "normal" })
 	r.after("the remedy")
 	r.MQSC("DEFINE QLOCAL(AFTER)")
 	c, q, err := r.open("AFTER", mq.Output)
