@@ -113,7 +113,7 @@ func addExtras(self string) error {
 			return err
 		}
 	}
-	if err := writeSetting(samplesDir+"/installMQXRService_unix.mqsc", mqttService); err != nil {
+	if err := addSample(samplesDir+"/installMQXRService_unix.mqsc", mqttService); err != nil {
 		return err
 	}
 	unit := strings.ReplaceAll(systemd.Unit, "@PREFIX@/bin/qmgrd", "qmgrd") + "\n" + fmt.Sprintf(unitSettings, self)
@@ -122,6 +122,14 @@ func addExtras(self string) error {
 		return err
 	}
 	return vfs.ReplaceBytes(paths.MQMInstallation+"/samp/bin/amqauthg.sh", 0o755, amqauthg)
+}
+
+// addSample keeps an existing file. Scripts already read it, and our definition could open ports that the user's does not.
+func addSample(name, text string) error {
+	if _, err := os.Lstat(name); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return writeSetting(name, text)
 }
 
 // checkHost refuses a set-up that would change an existing installation, or let another user choose what root runs.
