@@ -51,7 +51,7 @@ func (p *putting) addsToBacklog() bool {
 // storesReply reports whether a flow moves a reply to its aggregation. That adds nothing, and only completing aggregations frees them.
 func (p *putting) storesReply() bool {
 	name := p.to.queue.obj.Name
-	return p.c.opt.ApplType == mqi.MQAT_BROKER && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
+	return p.c.opt.WaitsForGroup && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
 }
 
 // refuseForMemory counts a refusal, unless the connection only explains a put, and returns its cause.
