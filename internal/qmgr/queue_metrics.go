@@ -25,6 +25,15 @@ func (m *Manager) QueueMetrics(wanted func(name string) bool) []QueueMetrics {
 	return metricsOf(m, func(q *Queue) bool { return wanted == nil || wanted(q.obj.Name) })
 }
 
+// NamedQueue is QueueMetrics for one name, without a walk of the catalog. The result is empty unless that is a local queue.
+func NamedQueue(m *Manager, name string) []QueueMetrics {
+	o := m.Lookup(ClassQueue, name)
+	if o == nil || o.Queue == nil {
+		return nil
+	}
+	return metricsOfEach(m, []*Object{o})
+}
+
 // OccupiedQueues is QueueMetrics for the queues that have messages, including those that a unit of work has got.
 func OccupiedQueues(m *Manager) []QueueMetrics {
 	return metricsOf(m, func(q *Queue) bool {

@@ -16,8 +16,7 @@ func (s *scrape) writeQueues(selected Selection) {
 		return pairs
 	}
 	// Dead letters are always reported, so that a selection does not silence their alert.
-	deadName := s.manager.QmgrDef().Get("DEADQ")
-	dead := s.manager.QueueMetrics(func(name string) bool { return name == deadName })
+	dead := qmgr.NamedQueue(s.manager, s.manager.QmgrDef().Get("DEADQ"))
 	queues, complete := qmgr.ReportedQueues(s.manager, selected.Has)
 	s.truncated = s.truncated || !complete
 	writeFamilies(s, queues, labels, []metric[queue]{
