@@ -193,7 +193,7 @@ func (q *Queue) TriggerObstacle(more int) discard.Reason {
 
 // recordStopLosses accounts for the nonpersistent messages that a stop does not save.
 func recordStopLosses(m *Manager, mode store.StopMode) {
-	for _, o := range m.localQueues() {
+	for _, o := range m.localQueues(nil) {
 		q, n := o.Queue, 0
 		if q.shared != nil || mode != store.Preempt && m.keepNonpersistent(q.qid) || strings.HasPrefix(o.Name, "SYSTEM.ADMIN.") {
 			continue // every run leaves events

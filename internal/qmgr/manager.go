@@ -332,7 +332,7 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 func (m *Manager) quiesceConns(ctx context.Context, mode store.StopMode) {
 	m.conns.quiescing.Store(true)
 	if mode == store.Quiesce {
-		for _, o := range m.localQueues() {
+		for _, o := range m.localQueues(nil) {
 			o.Queue.quiesce()
 		}
 		m.conns.awaitDisconnects(ctx)

@@ -63,7 +63,7 @@ func TestMemoryOfSubscriptionsWithOneMessage(t *testing.T) {
 	wantMemory(t, "after a restart", before, limit)
 	goruntime.KeepAlive(stopped)
 	messages := 0
-	for _, o := range r.m.localQueues() {
+	for _, o := range r.m.localQueues(nil) {
 		messages += o.Queue.depth()
 	}
 	if messages < n {

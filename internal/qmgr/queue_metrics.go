@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 )
@@ -52,7 +51,7 @@ func ReportedQueues(m *Manager, wanted func(name string) bool) (queues []QueueMe
 const reportedQueueBytes = 1 << 10
 
 func reportedQueues(m *Manager, wanted func(name string) bool) (queues []*Object, complete bool) {
-	queues = localQueues(m, func(q *Queue) bool { return wanted == nil || wanted(q.obj.Name) })
+	queues = m.localQueues(func(q *Queue) bool { return wanted == nil || wanted(q.obj.Name) })
 	rows := m.Alarm.Rows(reportedQueueBytes)
 	if len(queues) <= rows {
 		return queues, true
@@ -75,16 +74,12 @@ func reportedQueues(m *Manager, wanted func(name string) bool) (queues []*Object
 	return slices.Concat(deep, occupied, open, idle)[:rows], false
 }
 
-func localQueues(m *Manager, wanted func(*Queue) bool) []*Object {
-	return slices.DeleteFunc(m.catalog.AppendMatching(nil, ClassQueue, ""), func(o *Object) bool { return o.Queue == nil || !wanted(o.Queue) })
-}
-
 func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
-	return metricsOfEach(m, localQueues(m, wanted))
+	return metricsOfEach(m, m.localQueues(wanted))
 }
 
 func metricsOfEach(m *Manager, queues []*Object) []QueueMetrics {
-	slices.SortFunc(queues, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(queues, compareNames)
 	now := m.opt.Clock.Now()
 	all := make([]QueueMetrics, 0, len(queues))
 	for _, o := range queues {

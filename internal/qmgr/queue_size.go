@@ -23,7 +23,7 @@ func (q *Queue) freeBytes(cfg *queueCfg) int64 { return cfg.maxBytes - q.msgs.By
 
 // warnOfOversizedQueues logs each queue that holds more than its MAXFSIZE.
 func warnOfOversizedQueues(m *Manager) {
-	for _, o := range m.localQueues() {
+	for _, o := range m.localQueues(nil) {
 		var size int64
 		o.Queue.under(func() { size = o.Queue.msgs.Bytes() })
 		if limit := o.Queue.cfg.Load().maxBytes; size > limit {

@@ -1,6 +1,9 @@
 package qmgr
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
@@ -61,17 +64,16 @@ func (m *Manager) Definitions(pattern string, class Class) []*Def {
 	return defs
 }
 
-// localQueues returns every local queue in name order.
-func (m *Manager) localQueues() []*Object {
-	all := m.List("*", ClassQueue)
-	out := all[:0]
-	for _, o := range all {
-		if o.Queue != nil {
-			out = append(out, o)
-		}
-	}
-	return out
+// localQueues returns the wanted local queues in name order. If wanted is nil, all are.
+func (m *Manager) localQueues(wanted func(*Queue) bool) []*Object {
+	queues := slices.DeleteFunc(m.catalog.AppendMatching(nil, ClassQueue, ""), func(o *Object) bool {
+		return o.Queue == nil || wanted != nil && !wanted(o.Queue)
+	})
+	slices.SortFunc(queues, compareNames)
+	return queues
 }
+
+func compareNames(a, b *Object) int { return strings.Compare(a.Name, b.Name) }
 
 // IsModel reports whether a model queue has that name.
 func (m *Manager) IsModel(name string) bool {

@@ -32,7 +32,7 @@ func Reset(m *Manager) error {
 	r := &m.resets
 	r.turn.Lock()
 	defer r.turn.Unlock()
-	queues := slices.DeleteFunc(m.localQueues(), func(o *Object) bool { return slices.Contains(controlQueues, o.Name) })
+	queues := slices.DeleteFunc(m.localQueues(nil), func(o *Object) bool { return slices.Contains(controlQueues, o.Name) })
 	r.begun.Store(true)
 	r.marking.Store(true)
 	err := m.subs.retain.Reset() // first, so that a new subscription cannot copy a publication to a queue that is already marked

@@ -286,7 +286,7 @@ func (f *faultStore) Submit(t *store.Tx) store.Ticket {
 // handleRows are the handles of one queue, or of all when queue is blank.
 func (m *Manager) handleRows(queue string) []map[string]string {
 	var queues []*Queue
-	for _, o := range m.localQueues() {
+	for _, o := range m.localQueues(nil) {
 		if queue == "" || o.Name == queue {
 			queues = append(queues, o.Queue)
 		}

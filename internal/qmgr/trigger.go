@@ -230,7 +230,7 @@ func (m *Manager) initiatesAgain(initq *Queue) {
 	if _, ok := m.initQs.Load(initq.obj.Name); !ok {
 		return
 	}
-	for _, o := range m.localQueues() {
+	for _, o := range m.localQueues(nil) {
 		if o.Queue.cfg.Load().watch.initq == initq.obj.Name {
 			m.recheck(o.Queue)
 		}
