@@ -102,7 +102,7 @@ func (b backlogs) atAddress(qmName, qName string) bool {
 	return rc == 0 && b.at(t.q)
 }
 
-// ofSubscribers covers the local ones. Only the Distributor knows the others, and copier.forwardTo asks for those.
+// ofSubscribers covers the local ones. Only the Distributor knows the others, and copier.checkForwards asks for those.
 func (b backlogs) ofSubscribers(p *publication) bool {
 	for _, s := range liveCopy.recipients(p, p.candidates(nil)) {
 		cfg := cfgOf(s)
