@@ -268,7 +268,7 @@ func (c *copier) put(p *publication, s *pubsub.Sub, cfg *subCfg, body []byte, by
 	if c.on != retainedCopy && p.expendable(s) && t.q.expendableShareUsed() { // a client that subscribes is there to read what it asked for
 		return copyDiscarded, 0
 	}
-	if c.on != retainedCopy && cfg.inbox && m.subs.needsSpaceForPage(t.q, len(body)) {
+	if c.on != retainedCopy && cfg.inbox && t.q.needsSpaceForPage(len(body)) {
 		return copyFailed, mqi.MQRC_Q_FULL
 	}
 	body = p.kept(body)

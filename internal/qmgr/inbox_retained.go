@@ -29,8 +29,8 @@ func pageDepth(cfg *queueCfg) int { return min(max(cfg.maxDepth/pageShare, 1), m
 
 // needsSpaceForPage reports whether a walk needs the rest of an inbox. Later publications wait behind the pages, and would otherwise
 // fill it, so that every further page was discarded.
-func (subs *Subscriptions) needsSpaceForPage(q *Queue, length int) (needs bool) {
-	if _, walking := subs.walking.Load(q); !walking {
+func (q *Queue) needsSpaceForPage(length int) (needs bool) {
+	if !q.walking.Load() {
 		return false
 	}
 	cfg := q.cfg.Load()
@@ -87,10 +87,10 @@ func (t *TopicClient) keepWalk(ctx context.Context, w *retainedWalk) {
 	if len(t.walks) == 0 {
 		t.releasePageSpace()
 	} else if t.freePageSpace == nil {
-		walking, q := &t.m.subs.walking, cfgOf(w.sub).queue
-		walking.Store(q, true)
-		stop := context.AfterFunc(ctx, func() { walking.Delete(q) })
-		t.freePageSpace = func() { stop(); walking.Delete(q) }
+		q := cfgOf(w.sub).queue
+		q.walking.Store(true)
+		stop := context.AfterFunc(ctx, func() { q.walking.Store(false) })
+		t.freePageSpace = func() { stop(); q.walking.Store(false) }
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +27,6 @@ type Subscriptions struct {
 	over   overQueues
 
 	revealing revealing
-	walking   sync.Map // its keys are the inboxes that have a retainedWalk
 }
 
 // Subscriptions returns the owner of the queue manager's subscriptions.

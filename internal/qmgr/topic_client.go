@@ -23,7 +23,7 @@ type TopicClient struct {
 	message TopicMessage // that is being published
 
 	walks         []*retainedWalk // in the order of their subscriptions
-	freePageSpace func()          // removes their inbox from Subscriptions.walking
+	freePageSpace func()          // clears Queue.walking of their inbox
 
 	denials    int
 	lastLogged time.Time // of a denial
