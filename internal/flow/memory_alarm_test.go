@@ -10,27 +10,28 @@ func (r *rig) setLevel(level alarm.Level) {
 	r.alarm.Set(alarm.Reading{Level: level, Limited: true, Limit: 1 << 30})
 }
 
+// replyDuringAlarm starts an aggregation whose replies reach the fan-in during an alarm, and lets its timeout pass.
+func (r *rig) replyDuringAlarm() {
+	r.Helper()
+	r.start()
+	r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
+	r.reply("ABC")
+	r.setLevel(alarm.Critical)
+	r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
+	r.pass(200)
+}
+
 func TestFlowsDuringAMemoryAlarm(t *testing.T) {
 	scenario(t, "a fan-in completes its aggregations", func(r *rig) {
 		r.pair(8, 0)
-		r.start()
-		r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
-		r.reply("ABC")
-		r.setLevel(alarm.Critical)
-		r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
-		r.pass(200)
+		r.replyDuringAlarm()
 		r.want("O.OUT", "A=a B=b C=c")
 		r.finished()
 	})
 	scenario(t, "a timeout waits for a reply whose result is refused", func(r *rig) {
 		r.pair(8, 0)
 		r.put("O.OUT", "earlier")
-		r.start()
-		r.mqsc("ALTER QLOCAL(F.REPLY) GET(DISABLED)")
-		r.reply("ABC")
-		r.setLevel(alarm.Critical)
-		r.mqsc("ALTER QLOCAL(F.REPLY) GET(ENABLED)")
-		r.pass(200)
+		r.replyDuringAlarm()
 		r.equal("outputs during the alarm", r.depth("O.*"), 1)
 		r.setLevel(alarm.Normal)
 		r.pass(200)
