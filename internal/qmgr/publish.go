@@ -238,8 +238,8 @@ func (p *putting) stageOnTopic() mqi.RC {
 	}
 	c.overdueCopies(p.by)
 	subs := pub.candidates(c.matches[:0])
-	if len(u.retained) > 0 && u.retained[0].Head != nil {
-		subs = withoutLate(subs, u.retained[0].Seen)
+	if own := p.copiedChange(); own != nil {
+		subs = withoutLate(subs, own.Seen)
 	}
 	subs = liveCopy.recipients(pub, subs)
 	c.matches = subs
@@ -277,7 +277,7 @@ func (p *putting) stageRetained() mqi.RC {
 	}
 	change, head := p.newChange()
 	*change = retain.Change{Topic: pub.topic, Head: head, Body: pub.kept(pub.body), Persistent: pub.persistent(),
-		Expires: pub.head.Expire, Publication: pub, Seen: m.subs.retain.Subscriptions(), Serial: m.subs.serial.Load(), Resets: m.subs.retain.Resets(),
+		Expires: pub.head.Expire, Publication: pub, Seen: p.subscriptionsSeen(), Serial: m.subs.serial.Load(), Resets: m.subs.retain.Resets(),
 		Record: pub.record, Compared: pub.compared}
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied

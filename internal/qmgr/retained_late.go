@@ -26,17 +26,46 @@ func (p *putting) sendLateCopiesFirst(recipients []*pubsub.Sub) mqi.RC {
 	for _, s := range recipients {
 		youngest = max(youngest, s.Owner.(*subState).born)
 	}
-	if youngest <= work.retained[0].Seen || work.spansReset(m) {
+	if youngest <= work.retained[0].Seen { // no later change of the unit has seen fewer subscriptions
 		return 0
 	}
 	u := work.part()
 	defer m.leftover(u)
 	newest := max(youngest, m.subs.retain.Subscriptions()) // a subscription enters the tree before it is counted
+	if own := p.copiedChange(); own != nil {
+		newest = own.Seen // a newer subscription is late for this put too
+	}
 	if rc := m.subs.lateCopies(u, work.retained, newest, true); rc != 0 {
 		return rc
 	}
 	work.join(u)
 	return 0
+}
+
+// subscriptionsSeen returns retain.Change.Seen for the put's change. It never falls within a unit of work.
+func (p *putting) subscriptionsSeen() uint64 {
+	seen := p.c.m.subs.retain.Subscriptions()
+	if work := p.c.work; work != nil && len(work.retained) > 0 && p.syncpoint() {
+		return max(seen, work.retained[0].Seen)
+	}
+	return seen
+}
+
+// copiedChange returns the put's change of the retained publication, if late subscriptions will get a copy of the put.
+func (p *putting) copiedChange() *retain.Change {
+	if own := p.unit.retained; len(own) > 0 && lateOriginal(own[0]) != nil {
+		return own[0]
+	}
+	return nil
+}
+
+// lateOriginal returns the publication of which late subscriptions get a copy, or nil.
+func lateOriginal(c *retain.Change) *publication {
+	if c.Head != nil {
+		return publicationOf(c)
+	}
+	notice, _ := c.Notice.(*publication)
+	return notice
 }
 
 // addLateCopies is the last step of a local commit that can fail before the write. A subscription that comes after it, or after the last
@@ -56,7 +85,13 @@ func (m *Manager) addLateCopies(u *uow) error {
 func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest uint64, mayFail bool) mqi.RC {
 	behind := func(c *retain.Change) bool { return c.Seen < newest || c.Recovered }
 	for _, c := range changes {
-		if pub := publicationOf(c); pub != nil && behind(c) {
+		if !behind(c) {
+			continue
+		}
+		if pub := publicationOf(c); pub != nil && c.Head == nil {
+			pub.owed = append(pub.owed, subs.lateProxies(c)...)
+		}
+		if pub := lateOriginal(c); pub != nil {
 			if rc := subs.lateCopiesOf(u, c, pub, newest, mayFail); rc != 0 {
 				return rc
 			}
@@ -71,10 +106,6 @@ func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest u
 }
 
 func (subs *Subscriptions) lateCopiesOf(u *uow, c *retain.Change, pub *publication, newest uint64, mayFail bool) mqi.RC {
-	if c.Head == nil {
-		pub.owed = append(pub.owed, subs.lateProxies(c)...)
-		return 0
-	}
 	late := subs.lateRecipients(c, pub, newest)
 	if len(late) == 0 {
 		return 0

@@ -148,6 +148,8 @@ func (p *putting) stageClear() {
 	} else {
 		p.unit.retained = append(p.unit.retained, &retain.Change{Topic: topic, Resets: subs.retain.Resets()})
 	}
+	change := p.unit.retained[0]
+	change.Notice, change.Seen = p.pub, p.subscriptionsSeen()
 }
 
 // Stored describes the message that a TopicClient has just got. Its properties are as from mqi.EncodeProps; an MQRFH2 stays in the

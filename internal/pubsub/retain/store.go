@@ -42,6 +42,7 @@ type Change struct {
 
 	// The caller uses these to send copies to subscriptions that are created between the put and the commit.
 	Publication any    // dropped with the body once the store has that
+	Notice      any    // the empty publication that tells subscribers of a clear, if there is one
 	Seen        uint64 // Subscriptions at the time of the put
 	Serial      uint64 // the newest SUBID at that time, which outlives a restart
 	Recovered   bool   // read from a prepared branch, so Serial counts and Seen does not
