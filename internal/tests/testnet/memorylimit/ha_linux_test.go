@@ -5,14 +5,12 @@ package memorylimit
 import (
 	"encoding/binary"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
-	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -91,21 +89,10 @@ func TestAFullMemberDoesNotStopItsGroup(t *testing.T) {
 	fullSizeOnly(t)
 	full := testnet.New(t, "QM1", testnet.Options{Process: true, MemoryLimit: groupLimit, INI: defaultLog})
 	other := testnet.New(t, "QM2", testnet.Options{Process: true})
-	var earlier []node.Config
-	for _, n := range []*testnet.Node{full, other} { // the first is the only voter
-		c := node.Config{Group: "QSG", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir),
-			Listen: testnet.FreeAddr(t), LeaseSeconds: 60}
-		check(t, node.Create(t.Context(), &c, "", earlier))
-		earlier = append(earlier, c)
-		n.Start()
-		n.WaitFor("DISPLAY GROUP", "STATUS(ACTIVE)")
-	}
-	full.MQSC(`DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)
-DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(APP) USAGE(XMITQ) SHARE DEFSOPT(SHARED) REPLACE
-DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP) MAXDEPTH(999999)
-ALTER QMGR IGQ(ENABLED)`)
+	qsgtest.Start(t, full, other)
+	full.MQSC("DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP) MAXDEPTH(999999)")
 	other.WaitFor("DISPLAY QLOCAL(SHARED) QSGDISP(SHARED)", "QUEUE(SHARED)")
-	other.MQSC("ALTER QMGR IGQ(ENABLED)\nDEFINE QREMOTE(FAR) RNAME(DEEP) RQMNAME(QM1)")
+	other.MQSC("DEFINE QREMOTE(FAR) RNAME(DEEP) RQMNAME(QM1)")
 	r := setUp(t, full)
 	r.MQSC("DEFINE QLOCAL(DEEP)")
 	var texts []string

@@ -9,12 +9,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 )
 
 func TestHierarchyChangesOverIntraGroupQueuing(t *testing.T) {
 	testtier.Long(t)
 	hub, a, b := testnet.New(t, "HUB", embedded), testnet.New(t, "A", embedded), testnet.New(t, "B", embedded)
-	startGroup(t, hub, a, b)
+	qsgtest.Start(t, hub, a, b)
 	restore := hub.BackUp()
 	for n, other := range map[*testnet.Node]string{a: "B", b: "A"} {
 		n.MQSC(`ALTER QMGR PARENT(HUB)

@@ -10,13 +10,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // startPair starts a group of two, and defines shared queues. Each definition is a name in parentheses and attributes.
 func startPair(t *testing.T, queues ...string) (a, b *site) {
 	a, b = &site{Node: testnet.New(t, "A", embedded)}, &site{Node: testnet.New(t, "B", embedded)}
-	startGroup(t, a.Node, b.Node)
+	qsgtest.Start(t, a.Node, b.Node)
 	for _, q := range queues {
 		name, _, _ := strings.Cut(q, " ")
 		a.MQSC("DEFINE QLOCAL%s QSGDISP(SHARED) CFSTRUCT(APP)", q)

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -28,7 +29,7 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 	a := &site{Node: testnet.New(t, "A", embedded)}
 	b := &site{Node: testnet.New(t, "B", testnet.Options{Embedded: true, Alarm: memory})}
 	c, d := &site{Node: testnet.Start(t, "C", embedded)}, &site{Node: testnet.Start(t, "D", embedded)}
-	startGroup(t, a.Node, b.Node)
+	qsgtest.Start(t, a.Node, b.Node)
 	connect(b, c)
 	connect(b, d)
 	a.define("DEFINE QREMOTE(FAR) RNAME(GROUPED) RQMNAME(B)")

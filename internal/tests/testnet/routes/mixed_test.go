@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -64,7 +65,7 @@ func TestRetainedPublicationsInAGroupBetweenReleases(t *testing.T) {
 
 func replayInAGroupWith(t *testing.T, release string) {
 	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: release})
-	startGroup(t, current, old)
+	qsgtest.Start(t, current, old)
 	current.MQSC("ALTER QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) MAXDEPTH(100)")
 	old.MQSC("ALTER QMGR PARENT(A)")
 	old.WaitFor("DISPLAY PUBSUB TYPE(PARENT)", "STATUS(ACTIVE)")

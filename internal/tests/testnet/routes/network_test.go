@@ -3,13 +3,10 @@ package routes
 import (
 	"fmt"
 	"os/user"
-	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
@@ -93,24 +90,6 @@ type network struct {
 
 var embedded = testnet.Options{Embedded: true}
 
-// startGroup starts the members of a queue-sharing group with intra-group queuing. The first is its only voter.
-func startGroup(t *testing.T, members ...*testnet.Node) {
-	var earlier []node.Config
-	for _, n := range members {
-		c := node.Config{Group: "QSG", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir), Listen: testnet.FreeAddr(t), LeaseSeconds: 60}
-		check(t, node.Create(t.Context(), &c, "", earlier))
-		earlier = append(earlier, c)
-		n.Start()
-		n.WaitFor("DISPLAY GROUP", "STATUS(ACTIVE)")
-	}
-	members[0].MQSC(`DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)
-DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(APP) USAGE(XMITQ) SHARE DEFSOPT(SHARED) REPLACE`)
-	for _, n := range members {
-		n.WaitFor("DISPLAY QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT", "CFSTRUCT(APP)")
-		n.MQSC("ALTER QMGR IGQ(ENABLED)")
-	}
-}
-
 // startNetwork starts the network. The queue managers named in old run the given release.
 func startNetwork(t *testing.T, release, old string) *network {
 	w := &network{T: t, sites: map[string]*site{}}
@@ -122,7 +101,7 @@ func startNetwork(t *testing.T, release, old string) *network {
 		w.sites[name] = &site{Node: testnet.New(t, name, o)}
 	}
 	a, b, c, d := w.sites["A"], w.sites["B"], w.sites["C"], w.sites["D"]
-	startGroup(t, a.Node, b.Node)
+	qsgtest.Start(t, a.Node, b.Node)
 	c.Start()
 	d.Start()
 	connect(a, c)

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -124,7 +125,7 @@ func startOutageNetwork(t *testing.T, c outageCase, release string) *outageNetwo
 	for _, name := range []string{"A", "B", "C"} {
 		w.sites[name] = &site{Node: testnet.New(t, name, testnet.Options{Process: true, Release: release})}
 	}
-	startGroup(t, w.sites["A"].Node, w.sites["B"].Node)
+	qsgtest.Start(t, w.sites["A"].Node, w.sites["B"].Node)
 	w.sites["C"].Start()
 	for _, s := range w.sites {
 		if !c.deadq {
