@@ -13,6 +13,7 @@ import (
 
 // A bbolt file never shrinks, so one that is at least half free is replaced by a copy: at start, and between
 // checkpoints while running. Commits go to the log meanwhile, and readers use the old file until the copy is in place.
+// Under a memory limit, commits wait for the copy once the delta is full (delta_bound.go).
 
 // compactMin is the least free space that is worth a copy; tests lower it.
 var compactMin = int64(16 << 20)
