@@ -58,7 +58,7 @@ func (x *Index) checkList(priority int, sum *totals) error {
 		count(&sum.uncommitted, e.flags&(fGot|fUncommitted) != 0)
 		count(&sum.cursors, e.flags&fCursor != 0)
 		count(&sum.marks, e.flags&fCoop != 0)
-		count(&sum.parts, x.parts.bySlot[slot] != nil)
+		count(&sum.parts, x.parts.has(slot))
 	}
 	if l.tail != prev || l.none && !allHidden || l.n != depth {
 		return fmt.Errorf("the list is %+v, but has last slot %d, depth %d, all hidden %v", *l, prev, depth, allHidden)

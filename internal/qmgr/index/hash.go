@@ -109,7 +109,10 @@ func (x *Index) indexFor(t *Match) (ids *idIndex, hash uint32) {
 
 func (x *Index) groupIndex(group *mqi.ID) (ids *idIndex, hash uint32) {
 	if x.byGroup == nil && x.slab.used >= HashFrom {
-		x.byGroup = newIDIndex(x, func(slot uint32) uint32 { return msghead.HashID(&x.parts.of(slot).Group) })
+		x.byGroup = newIDIndex(x, func(slot uint32) uint32 {
+			group := x.parts.of(slot).Group
+			return msghead.HashID(&group)
+		})
 	}
 	return x.byGroup, msghead.HashID(group)
 }

@@ -23,7 +23,7 @@ func (x *Index) link(e *Entry, part *Part) uint32 {
 	l.n++
 	x.count(e, 1)
 	if part != nil {
-		x.parts.add(slot, part)
+		x.parts.add(slot, *part)
 	}
 	if x.byMsg != nil {
 		x.byMsg.add(slot)

@@ -31,23 +31,19 @@ func (g *GroupPosition) next(p *Part) bool {
 
 type member struct {
 	slot uint32
-	p    *Part
+	p    Part
 }
 
 // members lists the available messages of p's group in logical order. If one is set, it lists only p's logical message.
 func (x *Index) members(s *Search, p *Part, one bool) []member {
-	g := x.parts.groups[p.Group]
-	if g == nil {
-		return nil
-	}
 	var all []member
-	for slot, other := range g.members {
+	for slot, other := range x.parts.membersOf(p.Group) {
 		if (!one || other.Seq == p.Seq) && x.Available(s, slot) {
 			all = append(all, member{slot, other})
 		}
 	}
 	sort.Slice(all, func(i, j int) bool {
-		a, b := all[i].p, all[j].p
+		a, b := &all[i].p, &all[j].p
 		switch {
 		case a.Seq != b.Seq:
 			return a.Seq < b.Seq
@@ -121,7 +117,8 @@ func (x *Index) PartFits(s *Search, slot uint32) bool {
 	if !t.UsesParts() {
 		return true
 	}
-	p := x.parts.of(slot)
+	part := x.parts.of(slot)
+	p := &part
 	switch {
 	case t.ByGroup && t.GroupID != p.Group, t.BySeq && t.SeqNumber != p.Seq, t.ByOffset && t.Offset != p.Offset,
 		t.Logical != nil && !t.Logical.next(p):
@@ -130,8 +127,7 @@ func (x *Index) PartFits(s *Search, slot uint32) bool {
 		return false
 	}
 	if (t.Complete || t.WholeMsg) && p.Segment() && !(t.Logical != nil && t.Logical.InMsg) {
-		g := x.parts.groups[p.Group]
-		if g == nil || g.lastSegs == 0 || !s.once(partKey{p.Group, p.Seq}, func() bool {
+		if x.parts.groups[p.Group].lastSegs == 0 || !s.once(partKey{p.Group, p.Seq}, func() bool {
 			_, whole := x.Segments(s, p)
 			return whole
 		}) {
@@ -139,8 +135,7 @@ func (x *Index) PartFits(s *Search, slot uint32) bool {
 		}
 	}
 	if t.WholeGroup && p.InGroup() && !(t.Logical != nil && t.Logical.Inside()) {
-		g := x.parts.groups[p.Group]
-		return g != nil && g.lastMsgs > 0 && s.once(partKey{p.Group, 0}, func() bool { return x.wholeGroup(s, p) })
+		return x.parts.groups[p.Group].lastMsgs > 0 && s.once(partKey{p.Group, 0}, func() bool { return x.wholeGroup(s, p) })
 	}
 	return true
 }
@@ -154,15 +149,11 @@ func (x *Index) nextInGroup(s *Search) (slot uint32, known bool) {
 	if l == nil || !l.Inside() {
 		return 0, false
 	}
-	g := x.parts.groups[l.ID]
-	switch {
-	case g == nil:
-		return 0, true
-	case len(g.members) > manyMembers:
+	if x.parts.groups[l.ID].members > manyMembers {
 		return 0, false
 	}
 	var best Place
-	for candidate := range g.members {
+	for candidate := range x.parts.membersOf(l.ID) {
 		e := x.slab.at(candidate)
 		if s.After.before(e) && x.fits(s, candidate) && (slot == 0 || !best.before(e)) {
 			slot, best = candidate, e.Place()
