@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 )
 
 const (
@@ -32,15 +34,33 @@ func (s *Server) dismiss(sockets ...*socket) {
 		}
 	}
 	start := s.opt.Clock.Now()
-	asideEach(fresh, "stop", func(k *socket) { k.disconnectAfterGrace(start) })
+	disconnect := func(k *socket) { k.disconnectAfterGrace(start) }
+	if !membudget.Short() {
+		asideEach(fresh, "stop", disconnect)
+		return
+	}
+	// Only some run at once now, so those that may stay longer must not come first.
+	s.opt.Clock.AfterFunc(stopGrace, func() { asideEach(unitsOfWorkLast(fresh), "stop", disconnect) })
+}
+
+func unitsOfWorkLast(sockets []*socket) []*socket {
+	var first, last []*socket
+	for _, k := range sockets {
+		if inUnit, _ := k.ties(); inUnit {
+			last = append(last, k)
+		} else {
+			first = append(first, k)
+		}
+	}
+	return append(first, last...)
 }
 
 // disconnectAfterGrace closes the socket between calls, as a move does, so that no reply with a message is cut off.
 func (k *socket) disconnectAfterGrace(start time.Time) {
 	clk := k.s.opt.Clock
-	for {
+	for tried := false; ; tried = true { // one that has waited for its turn gets an attempt, however late
 		elapsed := clk.Now().Sub(start)
-		if elapsed >= unitGrace+stopLimit {
+		if tried && elapsed >= unitGrace+stopLimit {
 			k.cancel(errStopped)
 			return
 		}

@@ -112,13 +112,17 @@ var errStopped = errors.New("the channel was stopped")
 func (s *Server) Stop(match func(*Instance) bool, force bool) int {
 	all, conns := s.matching(match, !force)
 	var fresh []*socket
-	for k := range membudget.Waves(slices.Values(all)) {
+	for _, k := range all {
 		already := k.stopping.Swap(true)
-		if force {
-			k.cancel(errStopped)
-		} else if !already {
+		if !already {
 			fresh = append(fresh, k)
 		}
+	}
+	if force {
+		for k := range membudget.Waves(slices.Values(all)) {
+			k.cancel(errStopped)
+		}
+		return len(all)
 	}
 	asideEach(fresh, "quiesce", func(k *socket) { k.sayQuiesce(wire.StopQuiesce) })
 	s.dismiss(fresh...)

@@ -10,6 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -176,4 +179,29 @@ func TestManyConnectionsCanBeEnded(t *testing.T) {
 func (r *rig) stopChannel() {
 	r.MQSC("STOP CHANNEL(APP) STATUS(INACTIVE)")
 	within(r.t, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
+}
+
+func TestUnitsOfWorkDoNotDelayTheEndOfOtherConnections(t *testing.T) {
+	testtier.Long(t)
+	r := startRig(t, testnet.Options{})
+	working := make([]*mq.Conn, 2*membudget.WaveSize)
+	for i := range working {
+		c, q, err := r.open("BACKLOG", mq.Output)
+		check(t, err)
+		check(t, q.Put(r.ctx, message("work", mq.Persistent), mq.PutOptions{Syncpoint: true}))
+		working[i] = c
+	}
+	if err := connections.grow(r, connections.name); !isRefusal(err) {
+		t.Fatal(err)
+	}
+	var stopping errgroup.Group
+	stopping.Go(func() error { _, err := r.TryMQSC("STOP CHANNEL(APP) STATUS(INACTIVE)"); return err })
+	within(t, "the end of the idle connections", func() bool {
+		out, _ := r.TryMQSC("DISPLAY CHSTATUS(APP)") // it fails once there are none
+		return strings.Count(out, "CHANNEL(APP)") <= len(working)
+	})
+	for _, c := range working {
+		check(t, c.Commit(r.ctx))
+	}
+	check(t, stopping.Wait())
 }
