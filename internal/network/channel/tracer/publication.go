@@ -34,7 +34,7 @@ func (s *step) publish(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 func (s *step) receive(t route.Trace, hop route.Hop) route.Hop {
 	var run qmgr.DryRun
 	hop.Topic = t.Topic
-	for _, q := range s.m.QueueMetrics(func(name string) bool { return name == qmgr.PublicationQueue }) {
+	for _, q := range qmgr.NamedQueue(s.m, qmgr.PublicationQueue) {
 		if q.Def.Get("GET") == "DISABLED" {
 			hop.Error = "publications wait on " + q.Name + ", which has GET(DISABLED)"
 			return hop
