@@ -48,16 +48,21 @@ func BenchmarkCost(b *testing.B) {
 }
 
 // BenchmarkNearTheAlarm compares 16 producers and 16 consumers of persistent messages, far from the limit and just below the level Full.
+// The cost of a collection depends on what fills the memory.
 func BenchmarkNearTheAlarm(b *testing.B) {
-	r := startRig(b, testnet.Options{})
-	r.MQSC("DEFINE QLOCAL(BUSY)")
-	b.Run("far", r.exchange)
-	if err := groupedBacklog.grow(r, groupedBacklog.name); !isRefusal(err) {
-		b.Fatal(err)
+	for _, g := range []growth{backlog, groupedBacklog, retained, queues} {
+		b.Run(g.name, func(b *testing.B) {
+			r := startRig(b, testnet.Options{})
+			r.MQSC("DEFINE QLOCAL(BUSY)")
+			b.Run("far", r.exchange)
+			if err := g.grow(r, g.name); !isRefusal(err) {
+				b.Fatal(err)
+			}
+			r.SetMemoryLimit(*limitMiB * 108 / 100)
+			within(b, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
+			b.Run("near", r.exchange)
+		})
 	}
-	r.SetMemoryLimit(*limitMiB * 108 / 100)
-	within(b, "the end of the alarm", func() bool { return level(r.Node) == "normal" })
-	b.Run("near", r.exchange)
 }
 
 func (r *rig) exchange(b *testing.B) {
