@@ -30,7 +30,7 @@ type backlog struct {
 	at     time.Time // of the last look, or the end of the last wait
 	counts Counts    // at that time
 
-	perPut    [3]time.Duration // in the last windows; 0 if unknown
+	perPut    [3]time.Duration // in the last windows with consumers; 0 if unknown
 	restUntil time.Time
 
 	// During an attempt.
@@ -52,11 +52,12 @@ func (b *backlog) look(now time.Time, c Counts) {
 		return
 	}
 	put, got := c.Put-b.counts.Put, c.Got-b.counts.Got
-	if !b.at.IsZero() && c.Put > b.counts.Put {
+	consuming := drainShare*got >= put // a producer that has the queue to itself is faster, and sets no fair rate for consumers
+	if !b.at.IsZero() && c.Put > b.counts.Put && consuming {
 		b.perPut = [...]time.Duration{now.Sub(b.at) / time.Duration(put), b.perPut[0], b.perPut[1]}
 	}
 	b.at, b.counts = now, c
-	if c.Depth > nearDepth && drainShare*got >= put && b.perGet() > 0 && !now.Before(b.restUntil) {
+	if c.Depth > nearDepth && consuming && b.perGet() > 0 && !now.Before(b.restUntil) {
 		b.share, b.slack, b.paused = minRun, firstSlack, 0
 	}
 }

@@ -148,6 +148,17 @@ func TestFastConsumerDrainsItsBacklog(t *testing.T) {
 	}
 }
 
+// Beside a consumer the producer is slower than it was alone, and the consumer need only beat that rate.
+func TestAProducersRateWithoutConsumersDoesNotCount(t *testing.T) {
+	s := late(consumer{}, 4*time.Microsecond)
+	s.runFor(100 * time.Millisecond)
+	s.consumer, s.perPut = consumer{beside: 1, alone: 1.4}, 8*time.Microsecond
+	s.runFor(2 * time.Second)
+	if gaveUp := !s.rule.backlog.restUntil.IsZero(); gaveUp || s.handed == 0 {
+		t.Errorf("%d messages are still queued; an attempt has failed: %v", s.counts.Depth, gaveUp)
+	}
+}
+
 // The waits are all that a producer loses.
 func TestSlowConsumersCostLittle(t *testing.T) {
 	const ms = time.Millisecond
