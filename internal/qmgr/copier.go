@@ -58,7 +58,7 @@ func (on occasion) wants(p *publication, s *pubsub.Sub, nowMillis int64) discard
 func (on occasion) recipients(p *publication, matched []*pubsub.Sub) []*pubsub.Sub {
 	out := matched[:0]
 	p.proxies = nil
-	now := p.m.opt.Clock.Now().UnixMilli()
+	now := p.now().UnixMilli()
 	for _, s := range matched {
 		if s.Type == pubsub.SubProxy {
 			p.proxies = append(p.proxies, s)
@@ -144,7 +144,7 @@ func (c *copier) send(s *pubsub.Sub, list ...*publication) (copies int, rc mqi.R
 		}
 	}
 	if handed > 0 {
-		s.Delivered(handed, c.m.opt.Clock.Now())
+		s.Delivered(handed, list[0].now())
 		c.m.totals.delivered.Add(uint64(handed))
 	}
 	return copies + handed, rc

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -29,7 +30,8 @@ type publication struct {
 	lent     bool // body is the caller's again after the call; see kept
 	clears   bool // see TopicMessage.Retain
 
-	number uint64 // among the changes of retained publications, if it was read from their store
+	putAt  time.Time // set if the copies are made at once, which saves reading the clock for each
+	number uint64    // among the changes of retained publications, if it was read from their store
 
 	arrival *arrival      // nil if it was published here
 	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
@@ -48,6 +50,14 @@ func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *
 }
 
 func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
+
+// now returns the time for its copies.
+func (p *publication) now() time.Time {
+	if !p.putAt.IsZero() {
+		return p.putAt
+	}
+	return p.m.opt.Clock.Now()
+}
 
 func (p *publication) held() bool { return p.arrival != nil && p.arrival.held }
 

@@ -148,7 +148,7 @@ func (c *Conn) sendAgain(by any, topic topicHandle, body []byte) error {
 	defer p.endPut1()
 	_, pub := p.newPublication()
 	p.describePublication(pub, &last.attrs)
-	pub.spare, last.folder = last.folder, nil
+	pub.putAt, pub.spare, last.folder = now, last.folder, nil
 	err := p.send()
 	last.matched = p.matched > 0
 	if err == nil {
