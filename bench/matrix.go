@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -67,12 +68,14 @@ type comparison struct {
 }
 
 // comparisons use RabbitMQ's quorum queues, because its other queue types confirm a message before it is synced.
+// The rows with and without TLS come first, each on new servers, so that neither follows the disk load of large messages.
 var comparisons = []comparison{
+	{peers: []string{"qmgrd", "nats", "rabbit-quorum"}, cells: []cell{persistent(16, smallSize, "")}},
+	{peers: []string{"qmgrd", "nats", "rabbit-quorum"}, tls: true, cells: []cell{persistent(16, smallSize, "TLS")}},
 	{peers: []string{"qmgrd", "nats", "rabbit-quorum"}, cells: []cell{
 		persistent(1, smallSize, ""), persistent(1, 200<<10, ""), persistent(1, 2<<20, ""),
-		persistent(16, smallSize, ""), persistent(16, 200<<10, ""), persistent(16, 2<<20, ""),
+		persistent(16, 200<<10, ""), persistent(16, 2<<20, ""),
 		backlogOf(120<<10, ""), backlogOf(1<<20, "")}},
-	{peers: []string{"qmgrd", "nats", "rabbit-quorum"}, tls: true, cells: []cell{persistent(16, smallSize, "TLS")}},
 	{peers: []string{"qmgrd-ha", "nats-cluster", "rabbit-cluster"}, cells: []cell{
 		persistent(1, smallSize, "replicated"), persistent(16, smallSize, "replicated"),
 		backlogOf(120<<10, "replicated"), backlogOf(1<<20, "replicated")}},
@@ -118,6 +121,7 @@ func (m *matrix) compareRates() error {
 
 // compare starts the servers and measures each row with each of them in turn.
 func (m *matrix) compare(set comparison) error {
+	syscall.Sync() // pending writes of a build or of earlier servers must not count against these
 	var servers []Peer
 	for _, name := range set.peers {
 		p := peers[name]()
