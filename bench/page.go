@@ -52,6 +52,23 @@ func withRange(r Result) string {
 	return fmt.Sprintf("%s (%s–%s)", rounded(r.Value), rounded(slices.Min(r.Samples)), rounded(slices.Max(r.Samples)))
 }
 
+// ratioOrLevel returns "level" instead of the ratio if the ranges of two results overlap. It compares them as the page prints them,
+// so that a reader gets the same answer.
+func ratioOrLevel(ratio, ours, theirs string) string {
+	ourMin, ourMax, ourRange := parseRange(ours)
+	theirMin, theirMax, theirRange := parseRange(theirs)
+	if ourRange && theirRange && ourMin <= theirMax && theirMin <= ourMax {
+		return "level"
+	}
+	return ratio
+}
+
+// parseRange reads a result such as "4,880 (3,440–5,620)". The result "at once" has no range.
+func parseRange(result string) (low, high float64, ok bool) {
+	_, err := fmt.Sscanf(strings.ReplaceAll(result, ",", ""), "%f (%f–%f)", new(float64), &low, &high)
+	return low, high, err == nil
+}
+
 // row compares qmgrd with the fastest of the other servers.
 func (m *matrix) row(c cell) string {
 	var ours, best Result
@@ -64,7 +81,8 @@ func (m *matrix) row(c cell) string {
 			best = r
 		}
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %.2f |\n", c, withRange(ours), product(best.Peer), withRange(best), ours.Value/best.Value)
+	a, b := withRange(ours), withRange(best)
+	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", c, a, product(best.Peer), b, ratioOrLevel(ratio(ours.Value, best.Value), a, b))
 }
 
 func (m *matrix) rateTable(sampleLength string) string {

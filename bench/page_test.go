@@ -9,7 +9,7 @@ import (
 
 func TestPageShowsLossesAgainstTheBestPeer(t *testing.T) {
 	m, c := &matrix{out: results{at: map[string]int{}}}, persistent(1, 2<<20, "TLS")
-	for peer, rates := range map[string][]float64{"qmgrd-ha": {900, 80, 123456}, "nats": {500}, "rabbit-classic": {1000}} {
+	for peer, rates := range map[string][]float64{"qmgrd-ha": {90000, 80, 123456}, "nats": {500}, "rabbit-classic": {200000}} {
 		for _, rate := range rates {
 			if err := m.record(c, peer, sample{rate, 7, 7}, nil); err != nil {
 				t.Fatal(err)
@@ -30,7 +30,7 @@ func TestPageShowsLossesAgainstTheBestPeer(t *testing.T) {
 	}
 	page, _ := os.ReadFile(file)
 	for text, want := range map[string]bool{"before": true, "after": true, "stale": false, "beside RabbitMQ 4.2.0.": true,
-		"| persistent, 1+1, 2 MiB, TLS | 900 (80–123,000) | RabbitMQ | 1,000 (1,000–1,000) | 0.90 |": true} {
+		"| persistent, 1+1, 2 MiB, TLS | 90,000 (80–123,000) | RabbitMQ | 200,000 (200,000–200,000) | 0.45 |": true} {
 		if strings.Contains(string(page), text) != want {
 			t.Errorf("%q present: %t\n%s", text, !want, page)
 		}
@@ -52,5 +52,33 @@ func TestPageGivesNoRateForWorkDoneInOneStep(t *testing.T) {
 	}
 	if tables := m.partTables(); !strings.Contains(tables, "| at once | under 0.01 |") {
 		t.Error(tables)
+	}
+}
+
+func TestPageSaysLevelWhereRangesOverlap(t *testing.T) {
+	m, c := &matrix{out: results{at: map[string]int{}}}, persistent(1, smallSize, "")
+	for peer, values := range map[string][]float64{"qmgrd": {100, 400, 500}, "nats": {150, 200, 250}} {
+		for _, v := range values {
+			if err := m.record(c, peer, sample{v, 7, 7}, nil); err != nil {
+				t.Fatal(err)
+			}
+			(&trial{m: m, peer: peer, items: 100}).record("work", metricRate, "", v)
+			(&trial{m: m, peer: peer, items: 100}).record("work", metricP50, "", v)
+		}
+	}
+	if tables := m.row(c) + m.partTables(); strings.Count(tables, ") | level |") != 3 {
+		t.Errorf("two rates and a time should be level:\n%s", tables)
+	}
+}
+
+func TestPageMeasuresEveryComparisonButASecondStreamedRate(t *testing.T) {
+	selected, err := selectParts("all", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range selected {
+		if want := p.name != "npmclass-rate" && p.name != "slow-consumer"; p.onPage() != want {
+			t.Errorf("%s is on the page: %t", p.name, !want)
+		}
 	}
 }

@@ -35,6 +35,8 @@ const (
 	withPunctualConsumer = "qmgrd-punctual"
 )
 
+const streamedPart = "npmclass-rate"
+
 // withoutSyncs is a NATS stream in files, which are synced every two minutes.
 const withoutSyncs = "nats-2m"
 
@@ -52,7 +54,7 @@ var parts = []part{
 	{"mqtt-websockets", 32_000, (*trial).mqttWebSockets, []string{withPlainMQTT}},
 	{"mqtt-retained", 340_000, (*trial).mqttRetained, []string{"mosquitto"}},
 	{"mqtt-idle", 10_000, (*trial).mqttIdle, []string{withoutSyncs, "mosquitto"}},
-	{"npmclass-rate", 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
+	{streamedPart, 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
 	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence, withoutSyncs}},
 	{"npmclass-stop", 32_000, (*trial).npmClassStop, []string{withPersistence}},
 	{jmsPart, 10_000, (*trial).npmClassJMS, []string{withPersistence}},
@@ -139,13 +141,16 @@ func (m *matrix) measureParts(names string, peerNames []string) error {
 		}
 	}
 	for _, p := range selected {
-		if *pageFile != "" && len(p.peers) == 1 { // the page has only comparisons
+		if *pageFile != "" && !p.onPage() {
 			continue
 		}
 		err = errors.Join(err, m.measurePart(p, scales))
 	}
 	return err
 }
+
+// onPage reports whether the page has a selected part. It has only comparisons, and its section "rates" has the streamed messages.
+func (p part) onPage() bool { return len(p.peers) > 1 && p.name != streamedPart }
 
 func (m *matrix) measurePart(p part, scales []float64) error {
 	for round := range m.reps {

@@ -86,12 +86,14 @@ func (m *matrix) partTables() string {
 			less := func(metric string) string {
 				return ratio(m.partValue(best.Peer, row, metric), m.partValue("qmgrd", row, metric))
 			}
-			fmt.Fprintf(&rates, "%s %s | %s | %s | %s | %s | %s |\n", head, partPeerName(best.Peer), partRate(ours), partRate(best),
-				ratio(ours.Value, best.Value), less(metricItemCPU), less(metricItemMemory))
+			a, b := partRate(ours), partRate(best)
+			fmt.Fprintf(&rates, "%s %s | %s | %s | %s | %s | %s |\n", head, partPeerName(best.Peer), a, b,
+				ratioOrLevel(ratio(ours.Value, best.Value), a, b), less(metricItemCPU), less(metricItemMemory))
 		}
 		if ours, best := m.fastestPeer(row, metricP50); ours.Peer != "" && best.Peer != "" {
-			fmt.Fprintf(&times, "%s %s | %s | %s | %s |\n", head, partPeerName(best.Peer), millisWithRange(ours), millisWithRange(best),
-				ratio(best.Value, ours.Value))
+			a, b := millisWithRange(ours), millisWithRange(best)
+			fmt.Fprintf(&times, "%s %s | %s | %s | %s |\n", head, partPeerName(best.Peer), a, b,
+				ratioOrLevel(ratio(best.Value, ours.Value), a, b))
 		}
 	}
 	return fmt.Sprintf("Each figure is the median of %d samples, with their range. A ratio above 1 is in qmgrd's favour.\n", m.reps) +

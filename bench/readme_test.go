@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -59,12 +60,35 @@ func TestReadmeFollowsOneMeasuredSection(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, h := range headlines {
-		want := " | 1,000 | qmgrd, messages on channels | 0.25 |"
+		want := " | 1,000/s | qmgrd, messages on channels | 0.25 |"
 		if h.section != "parts" {
 			want = between(original, "| "+h.title, "\n")
 		}
 		if got := between(readText(t, readme), "| "+h.title, "\n"); got != want {
 			t.Errorf("%s: got %q, want %q", h.title, got, want)
+		}
+	}
+}
+
+func TestReadmeSaysLevelWhereRangesOverlap(t *testing.T) {
+	for _, c := range []struct{ unit, ours, theirs, want string }{
+		{"per second", "1,200 (990–1,300)", "950 (900–1,000)", "1,200/s | NATS | level"},
+		{"per second", "950 (900–1,000)", "1,200 (990–1,300)", "950/s | NATS | level"},
+		{"per second", "950 (900–1,000)", "960 (955–965)", "950/s | NATS | level"},
+		{"per second", "950 (900–1,000)", "1,200 (1,000–1,300)", "950/s | NATS | level"},
+		{"per second", "950 (900–1,000)", "1,200 (1,010–1,300)", "950/s | NATS | 7.77"},
+		{"per second", "1,200 (1,010–1,300)", "950 (900–1,000)", "1,200/s | NATS | 7.77"},
+		{"per second", "950 (0–1,000)", "at once", "950/s | NATS | 7.77"},
+		{"ms", "1.28 (1.25–1.36)", "1.40 (1.35–1.99)", "1.28 ms | NATS | level"},
+		{"ms", "1.28 (1.25–1.36)", "1.40 (1.37–1.99)", "1.28 ms | NATS | 7.77"},
+	} {
+		rows := "| Work | Fastest peer | qmgrd, " + c.unit + " | Peer, " + c.unit + " | Ratio |\n"
+		for _, h := range headlines {
+			rows += "| " + h.row + " | NATS | " + c.ours + " | " + c.theirs + " | 7.77 |\n"
+		}
+		table, err := headlineTable(sectionBegin("rates") + rows + sectionEnd + sectionBegin("parts") + rows + sectionEnd)
+		if err != nil || strings.Count(table, " | "+c.want+" |\n") != len(headlines) {
+			t.Errorf("%s beside %s: every row should end in %q; got %v%s", c.ours, c.theirs, c.want, err, table)
 		}
 	}
 }
