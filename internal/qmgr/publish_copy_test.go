@@ -170,15 +170,22 @@ func (c *hookClock) Now() time.Time {
 	return c.Clock.Now()
 }
 
+func newHookedRig(t *testing.T, within string, options ...func(*Options)) (*psRig, *hookClock) {
+	clk := &hookClock{within: within}
+	r := &psRig{objRig: newObjRig(t, append(options, func(o *Options) {
+		if clk.Clock == nil { // otherwise this is a restart
+			clk.Clock = o.Clock
+		}
+		o.Clock = clk
+	})...)}
+	r.c = r.connect("app")
+	return r, clk
+}
+
 // A subscription that is made while the late copies of a retained publication are being made gets it too: nobody else gives it to
 // it.
 func TestSubscribeBesideLateCopies(t *testing.T) {
-	clk := &hookClock{within: "lateCopies"}
-	r := &psRig{objRig: newObjRig(t, func(o *Options) {
-		clk.Clock = o.Clock
-		o.Clock = clk
-	})}
-	r.c = r.connect("app")
+	r, clk := newHookedRig(t, "lateCopies")
 	pub, other := r.connect("pub"), r.connect("other")
 	wantRC(t, tryPub(pub, "T", "x", mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN), 0)
 	between, _ := r.managed(r.c, "T", 0)

@@ -31,9 +31,9 @@ func (p *putting) sendLateCopiesFirst(recipients []*pubsub.Sub) mqi.RC {
 	}
 	u := work.part()
 	defer m.leftover(u)
-	newest := max(youngest, m.subs.retain.Subscriptions()) // a subscription enters the tree before it is counted
+	newest := m.subs.newestWith(max(youngest, m.subs.retain.Subscriptions())) // a subscription enters the tree before it is counted
 	if own := p.copiedChange(); own != nil {
-		newest = own.Seen // a newer subscription is late for this put too
+		newest = newestSub{own.Seen, own.Serial} // a newer subscription is late for this put too
 	}
 	if rc := m.subs.lateCopies(u, work.retained, newest, true); rc != 0 {
 		return rc
@@ -74,16 +74,23 @@ func (m *Manager) addLateCopies(u *uow) error {
 	if len(u.retained) == 0 {
 		return nil
 	}
-	if rc := m.subs.lateCopies(u, u.retained, m.subs.retain.Subscriptions(), true); rc != 0 {
+	if rc := m.subs.lateCopies(u, u.retained, m.subs.newestWith(m.subs.retain.Subscriptions()), true); rc != 0 {
 		return errLateCopyRefused
 	}
 	return nil
 }
 
-// lateCopies adds to u the copies of changes for the late subscriptions up to the number newest, which are then late no longer.
+// newestSub names the newest subscription that gets late copies, as retain.Change.Seen and Serial do.
+type newestSub struct{ seen, serial uint64 }
+
+func (subs *Subscriptions) newestWith(seen uint64) newestSub {
+	return newestSub{seen, subs.serial.Load()}
+}
+
+// lateCopies adds to u the copies of changes for the late subscriptions up to newest, which are then late no longer.
 // It returns 0 unless mayFail is set. After a failure they are all still late, so the caller must withdraw u.
-func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest uint64, mayFail bool) mqi.RC {
-	behind := func(c *retain.Change) bool { return c.Seen < newest || c.Recovered }
+func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest newestSub, mayFail bool) mqi.RC {
+	behind := func(c *retain.Change) bool { return c.Seen < newest.seen || c.Recovered }
 	for _, c := range changes {
 		if !behind(c) {
 			continue
@@ -92,14 +99,14 @@ func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest u
 			pub.owed = append(pub.owed, subs.lateProxies(c)...)
 		}
 		if pub := lateOriginal(c); pub != nil {
-			if rc := subs.lateCopiesOf(u, c, pub, newest, mayFail); rc != 0 {
+			if rc := subs.lateCopiesOf(u, c, pub, newest.seen, mayFail); rc != 0 {
 				return rc
 			}
 		}
 	}
 	for _, c := range changes {
 		if behind(c) { // Serial is stored if the work is prepared, so that a restart repeats no copy
-			c.Seen, c.Serial, c.Recovered = max(c.Seen, newest), subs.serial.Load(), false
+			c.Seen, c.Serial, c.Recovered = max(c.Seen, newest.seen), newest.serial, false
 		}
 	}
 	return 0

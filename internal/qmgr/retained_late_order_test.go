@@ -4,16 +4,12 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // The second put makes the late copies of the first for DURING too, but its own change has not seen that subscription.
 func TestLateCopiesStayInOrderForASubscriptionCreatedDuringAPut(t *testing.T) {
-	clk := &hookClock{within: "occasion.recipients"}
-	r := &psRig{objRig: newObjRig(t, func(o *Options) {
-		clk.Clock = o.Clock
-		o.Clock = clk
-	})}
-	r.c = r.connect("app")
+	r, clk := newHookedRig(t, "occasion.recipients")
 	publisher := r.connect("publisher")
 	wantRC(t, tryPub(publisher, "gate", "1", retainInWork, persistent), 0)
 	r.subscriber("BETWEEN", "gate", "", "")
@@ -26,6 +22,31 @@ func TestLateCopiesStayInOrderForASubscriptionCreatedDuringAPut(t *testing.T) {
 	wantRC(t, publisher.Commit(bg), 0)
 	r.wantMessages("BETWEEN", "1 2 3")
 	r.wantMessages("DURING", "1 2 3")
+}
+
+// The branch's record must not count DURING among the subscriptions that have their copies.
+func TestASubscriptionCreatedDuringAPutIsStillLateAfterARestart(t *testing.T) {
+	dir := t.TempDir()
+	opened := false
+	var r *psRig
+	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // after the rig's own
+	r, clk := newHookedRig(t, "occasion.recipients", func(o *Options) {
+		if !opened { // the restart opens its own
+			o.Store, opened = openTestStore(t, dir), true
+		}
+	})
+	r.dir = dir
+	r.inRecoveredBranch(func(c *Conn) {
+		wantRC(t, tryPub(c, "gate/a", "1", retainInWork, persistent), 0)
+		r.subscriber("BETWEEN", "gate/#", "", "")
+		clk.hook.Store(new(func() { r.subscriber("DURING", "gate/#", "", "") }))
+		wantRC(t, tryPub(c, "gate/b", "2", retainInWork, persistent), 0)
+		if clk.hook.Load() != nil {
+			t.Fatal("no subscription was created during the put")
+		}
+	})
+	r.wantMessages("BETWEEN", "1 2")
+	r.wantMessages("DURING", "1 2")
 }
 
 // An MQTT client's empty retained message is put, and then committed alone.

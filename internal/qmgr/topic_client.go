@@ -146,10 +146,9 @@ func (p *putting) stageClear() {
 	if subs.versioned() {
 		subs.stageGlobalClear(p.unit, topic)
 	} else {
-		p.unit.retained = append(p.unit.retained, &retain.Change{Topic: topic, Resets: subs.retain.Resets()})
+		p.unit.retained = append(p.unit.retained, &retain.Change{Topic: topic, Resets: subs.retain.Resets(), Seen: p.subscriptionsSeen()})
 	}
-	change := p.unit.retained[0]
-	change.Notice, change.Seen = p.pub, p.subscriptionsSeen()
+	p.unit.retained[0].Notice = p.pub
 }
 
 // Stored describes the message that a TopicClient has just got. Its properties are as from mqi.EncodeProps; an MQRFH2 stays in the

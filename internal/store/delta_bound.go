@@ -7,8 +7,8 @@ import (
 )
 
 // The delta is in memory, and a removal takes far more there than in the log. Under a memory limit, checkpoints therefore also follow the
-// number of its records, and commits wait for them. No commit fails because of this. They do not wait for a backup, which suspends
-// checkpoints: the alarm then limits the puts, and a get frees about as much memory as its record takes.
+// number of its records, and commits wait for them. No commit fails because of this. They do not wait for a backup or an export, which
+// suspend checkpoints: the alarm then limits the puts, and a get frees about as much memory as its record takes.
 
 // recordBytes estimates one record of a generation, with the spare capacity of its map.
 const recordBytes = 128
