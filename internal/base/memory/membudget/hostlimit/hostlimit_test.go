@@ -103,6 +103,8 @@ func TestRoomCountsTheKernelAndNeighbors(t *testing.T) {
 	}{
 		"the kernel": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "1000",
 			"sys/fs/cgroup/memory.stat": "anon 500\nsock 100\nkernel_stack 10\npagetables 20\nslab_unreclaimable 30\nslab_reclaimable 200"}, 325},
+		"idle sockets": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "1000",
+			"sys/fs/cgroup/memory.stat": "anon 500\nsock 10\nslab_unreclaimable 60"}, 380},
 		"a pod": {map[string]string{"proc/self/cgroup": "0::/pod/own\n", "sys/fs/cgroup/pod/memory.max": "1000",
 			"sys/fs/cgroup/pod/memory.stat": "anon 900", "sys/fs/cgroup/pod/own/memory.max": "800",
 			"sys/fs/cgroup/pod/own/memory.stat": "anon 200"}, 100},
