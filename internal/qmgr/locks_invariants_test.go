@@ -144,7 +144,7 @@ func TestInstrumentSeesPlantedLocks(t *testing.T) {
 	}{
 		{"catalog", new(invariants.RankedRW[invariants.Registry]), commit},
 		{"queue", &q.mu, commit},
-		{"retained", new(sync.Mutex), func() { _, _ = r.m.subs.retain.Subscribe(func(uint64) error { commit(); return nil }) }},
+		{"retained", new(sync.Mutex), func() { _, _ = r.m.subs.retain.Subscribe(func(uint64) (uint64, error) { commit(); return 0, nil }) }},
 		{"connection", &r.c.mu, commit},
 		{"list of connections", &r.m.conns.mu, commit},
 		{"totals", &r.m.totals.mu, commit},

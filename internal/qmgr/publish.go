@@ -277,7 +277,7 @@ func (p *putting) stageRetained() mqi.RC {
 	}
 	change, head := p.newChange()
 	*change = retain.Change{Topic: pub.topic, Head: head, Body: pub.kept(pub.body), Persistent: pub.persistent(),
-		Expires: pub.head.Expire, Publication: pub, Seen: p.subscriptionsSeen(), Serial: m.subs.serial.Load(),
+		Expires: pub.head.Expire, Publication: pub, Seen: m.subs.retain.Subscriptions(),
 		Resets: m.subs.retain.Resets(), Record: pub.record, Compared: pub.compared}
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied

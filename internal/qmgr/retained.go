@@ -24,7 +24,7 @@ func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
 		}
 	}()
 	t, u.retained = m.subs.retain.Submit(&u.tx, u.retained, func(newest uint64) {
-		_ = m.subs.lateCopies(u, u.retained, m.subs.newestWith(newest), false) // it is too late to fail
+		_ = m.subs.lateCopies(u, u.retained, newest, false) // it is too late to fail
 		owed = append(owed, m.subs.reportOwed(u)...)
 	})
 	return t

@@ -31,24 +31,15 @@ func (p *putting) sendLateCopiesFirst(recipients []*pubsub.Sub) mqi.RC {
 	}
 	u := work.part()
 	defer m.leftover(u)
-	newest := m.subs.newestWith(max(youngest, m.subs.retain.Subscriptions())) // a subscription enters the tree before it is counted
+	newest := m.subs.retain.AwaitSubscriptions()
 	if own := p.copiedChange(); own != nil {
-		newest = newestSub{own.Seen, own.Serial} // a newer subscription is late for this put too
+		newest = own.Seen // a newer subscription is late for this put too
 	}
 	if rc := m.subs.lateCopies(u, work.retained, newest, true); rc != 0 {
 		return rc
 	}
 	work.join(u)
 	return 0
-}
-
-// subscriptionsSeen returns retain.Change.Seen for the put's change. It never falls within a unit of work.
-func (p *putting) subscriptionsSeen() uint64 {
-	seen := p.c.m.subs.retain.Subscriptions()
-	if work := p.c.work; work != nil && len(work.retained) > 0 && p.syncpoint() {
-		return max(seen, work.retained[0].Seen)
-	}
-	return seen
 }
 
 // copiedChange returns the put's change of the retained publication, if late subscriptions will get a copy of the put.
@@ -74,40 +65,30 @@ func (m *Manager) addLateCopies(u *uow) error {
 	if len(u.retained) == 0 {
 		return nil
 	}
-	if rc := m.subs.lateCopies(u, u.retained, m.subs.newestWith(m.subs.retain.Subscriptions()), true); rc != 0 {
+	if rc := m.subs.lateCopies(u, u.retained, m.subs.retain.Subscriptions(), true); rc != 0 {
 		return errLateCopyRefused
 	}
 	return nil
 }
 
-// newestSub names the newest subscription that gets late copies, as retain.Change.Seen and Serial do.
-type newestSub struct{ seen, serial uint64 }
-
-func (subs *Subscriptions) newestWith(seen uint64) newestSub {
-	return newestSub{seen, subs.serial.Load()}
-}
-
 // lateCopies adds to u the copies of changes for the late subscriptions up to newest, which are then late no longer.
 // It returns 0 unless mayFail is set. After a failure they are all still late, so the caller must withdraw u.
-func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest newestSub, mayFail bool) mqi.RC {
-	behind := func(c *retain.Change) bool { return c.Seen < newest.seen || c.Recovered }
+func (subs *Subscriptions) lateCopies(u *uow, changes []*retain.Change, newest uint64, mayFail bool) mqi.RC {
 	for _, c := range changes {
-		if !behind(c) {
+		if c.Seen >= newest {
 			continue
 		}
 		if pub := publicationOf(c); pub != nil && c.Head == nil {
 			pub.owed = append(pub.owed, subs.lateProxies(c)...)
 		}
 		if pub := lateOriginal(c); pub != nil {
-			if rc := subs.lateCopiesOf(u, c, pub, newest.seen, mayFail); rc != 0 {
+			if rc := subs.lateCopiesOf(u, c, pub, newest, mayFail); rc != 0 {
 				return rc
 			}
 		}
 	}
 	for _, c := range changes {
-		if behind(c) { // Serial is stored if the work is prepared, so that a restart repeats no copy
-			c.Seen, c.Serial, c.Recovered = max(c.Seen, newest.seen), newest.serial, false
-		}
+		c.Seen = max(c.Seen, newest) // stored if the work is prepared, so that a restart repeats no copy
 	}
 	return 0
 }
@@ -176,17 +157,4 @@ func (subs *Subscriptions) lateProxies(c *retain.Change) (peers []pubsub.Peer) {
 	return peers
 }
 
-func (st *subState) createdAfter(c *retain.Change) bool {
-	if st.born > c.Seen {
-		return true
-	}
-	if !c.Recovered {
-		return false
-	}
-	d := st.obj.Def()
-	if d == nil {
-		return false
-	}
-	n, ok := subSerial(d)
-	return ok && n > c.Serial
-}
+func (st *subState) createdAfter(c *retain.Change) bool { return st.born > c.Seen }

@@ -24,18 +24,77 @@ func TestLateCopiesStayInOrderForASubscriptionCreatedDuringAPut(t *testing.T) {
 	r.wantMessages("DURING", "1 2 3")
 }
 
-// The branch's record must not count DURING among the subscriptions that have their copies.
-func TestASubscriptionCreatedDuringAPutIsStillLateAfterARestart(t *testing.T) {
+// newRestartableHookedRig is newHookedRig on a store that outlasts a restart.
+func newRestartableHookedRig(t *testing.T, within string) (*psRig, *hookClock) {
 	dir := t.TempDir()
 	opened := false
 	var r *psRig
 	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // after the rig's own
-	r, clk := newHookedRig(t, "occasion.recipients", func(o *Options) {
+	r, clk := newHookedRig(t, within, func(o *Options) {
 		if !opened { // the restart opens its own
 			o.Store, opened = openTestStore(t, dir), true
 		}
 	})
 	r.dir = dir
+	return r, clk
+}
+
+// SLOW has its SUBID before the put, and enters the topic tree after it. FAST may pass it.
+func TestAPutDuringTheCreationOfASubscriptionReachesItAfterARestart(t *testing.T) {
+	for name, overtaken := range map[string]bool{"alone": false, "overtaken": true} {
+		t.Run(name, func(t *testing.T) {
+			r, clk := newRestartableHookedRig(t, "expiryOf")
+			r.inRecoveredBranch(func(c *Conn) {
+				clk.hook.Store(new(func() {
+					if overtaken {
+						r.subscriber("FAST", "gate", "", "")
+					}
+					wantRC(t, tryPub(c, "gate", "1", retainInWork, persistent), 0)
+				}))
+				r.subscriber("SLOW", "gate", "", "EXPIRY(999999)")
+				if clk.hook.Load() != nil {
+					t.Fatal("nothing was put during the creation")
+				}
+			})
+			r.wantMessages("SLOW", "1")
+			if overtaken {
+				r.wantMessages("FAST", "1")
+			}
+		})
+	}
+}
+
+// A subscription that another has passed gets a new SUBID, which must be its only one.
+func TestAnOvertakenSubscriptionHasOneIdentifier(t *testing.T) {
+	r, clk := newHookedRig(t, "addManagedQueue")
+	other := r.connect("other")
+	clk.hook.Store(new(func() { r.managed(other, "gate", 0) }))
+	sd := mqi.DefaultSD()
+	sd.Options, sd.SubName, sd.ObjectString = mqi.MQSO_CREATE|mqi.MQSO_MANAGED|mqi.MQSO_DURABLE, "SLOW", "gate"
+	queue, _, err := r.c.Subscribe(bg, &sd, 0)
+	wantRC(t, err, 0)
+	if clk.hook.Load() != nil {
+		t.Fatal("no subscription was created meanwhile")
+	}
+	r.pub("gate", "1", 0, persistent)
+	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+	_, _, err = r.c.Get(bg, queue, &md, &gmo, 100)
+	wantRC(t, err, 0)
+	o := r.m.Lookup(ClassSub, "SLOW")
+	want := o.Def().Get("SUBID")
+	for name, id := range map[string]mqi.ID{"MQSD": sd.SubID, "SubCorrelId": sd.SubCorrelID, "tree": o.sub.Load().ID, "copy": md.CorrelID} {
+		if HexID(id) != want {
+			t.Errorf("%s has %s, and SUBID is %s", name, HexID(id), want)
+		}
+	}
+	if got := r.m.subs.NameByID(want); got != "SLOW" {
+		t.Errorf("the SUBID names %q", got)
+	}
+}
+
+// The branch's record must not count DURING among the subscriptions that have their copies.
+func TestASubscriptionCreatedDuringAPutIsStillLateAfterARestart(t *testing.T) {
+	r, clk := newRestartableHookedRig(t, "occasion.recipients")
 	r.inRecoveredBranch(func(c *Conn) {
 		wantRC(t, tryPub(c, "gate/a", "1", retainInWork, persistent), 0)
 		r.subscriber("BETWEEN", "gate/#", "", "")

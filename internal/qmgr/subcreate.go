@@ -30,6 +30,7 @@ type subOptions struct {
 	group, shared bool
 	inbox         bool
 	newOnly       bool  // it gets no retained publications
+	loaded        bool  // it is from the store, and not new
 	by            *Conn // nil unless it comes from MQSUB
 
 	sendRetained retainedSender // nil for Subscriptions.sendRetained
@@ -43,7 +44,7 @@ type creation struct {
 }
 
 // Create adds a new, latched subscription to a change, with its managed queue and its retained publications. d must have
-// its SUBID. After an error the caller must end the change.
+// a SUBID, which Create may replace. After an error the caller must end the change.
 func (subs *Subscriptions) Create(ctx context.Context, change *Change, o *Object, d *Def) error {
 	topic, err := subs.FullTopic(d)
 	if err != nil {
@@ -76,13 +77,13 @@ func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (
 			return nil, err
 		}
 	}
-	n.change.Put(o, d)
 	n.change.OnAbort(func() { subs.leaveTree(o) })
 	n.change.OnAbort(func() { subs.m.leftover(work) })
 	upTo, err := subs.enterTree(o, d, opt)
 	if err != nil {
 		return nil, subError(d.Name, pubsubRC(err), err)
 	}
+	n.change.Put(o, d) // only now is its SUBID final
 	s := o.sub.Load()
 	subs.traceSubscription(opt.by, s)
 	if rc := subs.announce(work, s); rc != 0 {

@@ -305,7 +305,7 @@ func TestNewerRetainedComesOnce(t *testing.T) {
 		q, hs := r.managed(r.c, "a", mqi.MQSO_NEW_PUBLICATIONS_ONLY)
 		h, err := r.c.handle("test", hs)
 		wantRC(t, err, 0)
-		upTo, _ := r.m.subs.retain.Subscribe(func(uint64) error { return nil }) // as addSub gave it
+		upTo := r.m.subs.retain.Last() // as addSub gave it
 		r.pub("a", "new", mqi.MQPMO_RETAIN, set)
 		u := &uow{}
 		n, rc := r.m.subs.sendRetained(u, h.sub.obj.sub.Load(), upTo)

@@ -21,7 +21,7 @@ import (
 // subState is the Owner of a subscription in the topic tree.
 type subState struct {
 	obj  *Object
-	born uint64 // its number, in the order in which subscriptions are made
+	born uint64 // the number in its SUBID, or from renumber. It rises in the order of entry into the tree
 	cfg  atomic.Pointer[subCfg]
 	gone atomic.Bool // it has left the topic tree
 
@@ -118,11 +118,16 @@ func (subs *Subscriptions) treeEntry(o *Object, d *Def) (*pubsub.Sub, error) {
 	if s.Type != pubsub.SubProxy {
 		s.Selector = st.cfg.Load().sel
 	}
+	identify(s, d)
+	return s, nil
+}
+
+// identify gives a tree entry its identifier and its group.
+func identify(s *pubsub.Sub, d *Def) {
 	if d.SubExtra().Group {
 		s.Group = d.Get("DEST") + " " + d.Get("DESTQMGR") + " " + d.Get("DESTCORL") + " " + d.Get("SUBLEVEL")
 	}
 	decodeHex(s.ID[:], d.Get("SUBID"))
-	return s, nil
 }
 
 // overQueues are managed queues whose subscription has gone and that somebody still has open: they go with the last

@@ -116,7 +116,7 @@ func (subs *Subscriptions) applied(o *Object, old, next *Def) {
 	subs.ends.set(o, subEnd(next))
 	switch s := o.sub.Load(); {
 	case s == nil: // it was loaded from the store
-		if _, err := subs.enterTree(o, next, subOptions{}); err != nil {
+		if _, err := subs.enterTree(o, next, subOptions{loaded: true}); err != nil {
 			subs.m.opt.Log.Error().Err(err).Str("sub", next.Name).Msg("subscription not in the topic tree")
 			return
 		}
@@ -137,15 +137,35 @@ func (subs *Subscriptions) enterTree(o *Object, d *Def, opt subOptions) (upTo ui
 	}
 	state := s.Owner.(*subState)
 	state.newOnly, s.By = opt.newOnly, addedBy(opt.by, s)
-	upTo, err = subs.retain.Subscribe(func(number uint64) error {
-		state.born = number
-		return subs.tree.Subscribe(s)
+	upTo, err = subs.retain.Subscribe(func(newest uint64) (uint64, error) {
+		state.born, _ = subSerial(d)
+		if state.born <= newest && !opt.loaded {
+			state.born = subs.renumber(s, d)
+		}
+		return state.born, subs.tree.Subscribe(s)
 	})
 	if err == nil {
 		o.sub.Store(s)
 		cfgOf(s).countAssured(1)
 	}
 	return upTo, err
+}
+
+// renumber returns a number for a new subscription that a later one has passed on its way into the tree. A durable one also gets a new
+// SUBID, because after a restart only that says whether a prepared branch has a copy for it.
+func (subs *Subscriptions) renumber(s *pubsub.Sub, d *Def) uint64 {
+	if !s.Durable {
+		return subs.serial.Add(1)
+	}
+	id := subs.NewID()
+	if d.Get("DESTCORL") == d.Get("SUBID") {
+		d.Set("DESTCORL", id)
+		decodeHex(cfgOf(s).correl[:], id)
+	}
+	d.Set("SUBID", id)
+	identify(s, d)
+	number, _ := subSerial(d)
+	return number
 }
 
 func (subs *Subscriptions) leaveTree(o *Object) {

@@ -146,7 +146,8 @@ func (p *putting) stageClear() {
 	if subs.versioned() {
 		subs.stageGlobalClear(p.unit, topic)
 	} else {
-		p.unit.retained = append(p.unit.retained, &retain.Change{Topic: topic, Resets: subs.retain.Resets(), Seen: p.subscriptionsSeen()})
+		change := &retain.Change{Topic: topic, Resets: subs.retain.Resets(), Seen: subs.retain.Subscriptions()}
+		p.unit.retained = append(p.unit.retained, change)
 	}
 	p.unit.retained[0].Notice = p.pub
 }

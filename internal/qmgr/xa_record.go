@@ -79,7 +79,7 @@ func (b *branch) encode(state branchState) []byte {
 		}
 		v = appendBytes(append(v, kind), op.Topic)
 		if p != nil { // for subscriptions that are made before it is committed
-			v = binary.AppendUvarint(v, op.Serial)
+			v = binary.AppendUvarint(v, op.Seen)
 			v = binary.AppendUvarint(append(v, p.level), uint64(uint32(p.opts)))
 		}
 		v = binary.AppendVarint(v, op.Expires)
@@ -156,7 +156,7 @@ func (r *xaReader) retained() (out []*retain.Change) {
 		op := &retain.Change{Persistent: kind&2 != 0, Topic: surrogates.Join(r.text())}
 		if kind&4 != 0 {
 			p := &publication{topic: op.Topic, useDLQ: kind&8 != 0}
-			op.Serial, op.Recovered, op.Publication = r.uvarint(), true, p
+			op.Seen, op.Recovered, op.Publication = r.uvarint(), true, p
 			if level := r.take(1); len(level) == 1 {
 				p.level = level[0]
 			}
@@ -226,9 +226,8 @@ func (s *xaState) revive(b *branch) error {
 		if v := record.VersionIn(op.Head); v != nil {
 			op.Record = s.m.subs.retain.RecordOf(head, v)
 		}
-		op.Seen = s.m.subs.retain.Subscriptions()
-		if s.m.subs.serial.Load() < op.Serial { // the newest ones may have gone
-			s.m.subs.serial.Store(op.Serial)
+		if s.m.subs.serial.Load() < op.Seen { // the newest ones may have gone
+			s.m.subs.serial.Store(op.Seen)
 		}
 	}
 	return nil

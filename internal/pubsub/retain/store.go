@@ -43,9 +43,8 @@ type Change struct {
 	// The caller uses these to send copies to subscriptions that are created between the put and the commit.
 	Publication any    // dropped with the body once the store has that
 	Notice      any    // the empty publication that tells subscribers of a clear, if there is one
-	Seen        uint64 // Subscriptions at the time of the put
-	Serial      uint64 // the newest SUBID at that time, which outlives a restart
-	Recovered   bool   // read from a prepared branch, so Serial counts and Seen does not
+	Seen        uint64 // Subscriptions at the time of the put; it keeps its meaning after a restart
+	Recovered   bool   // read from a prepared branch
 
 	ref         pubsub.RetainedRef
 	entry       []byte
@@ -111,14 +110,22 @@ func (s *Store) locked(f func()) {
 // Subscriptions returns the number up to which subscriptions have entered the tree. A search of the tree can also find newer ones.
 func (s *Store) Subscriptions() uint64 { return s.subscriptions.Load() }
 
-// Subscribe numbers a subscription and calls add, which enters it in the tree. It returns the number of the last change.
-// The publishers of later changes send their own copies to the subscription.
-func (s *Store) Subscribe(add func(number uint64) error) (upTo uint64, err error) {
+// AwaitSubscriptions is Subscriptions, but it also counts every subscription that a search of the tree has found.
+func (s *Store) AwaitSubscriptions() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	number := s.subscriptions.Load() + 1
-	defer s.subscriptions.Store(number) // only after add, because publishers read it without the lock
-	return s.last, add(number)
+	return s.subscriptions.Load()
+}
+
+// Subscribe calls add, which enters a subscription in the tree and returns its number. That of a new subscription must be above newest.
+// Subscribe returns the number of the last change. The publishers of later changes send their own copies to the subscription.
+func (s *Store) Subscribe(add func(newest uint64) (number uint64, err error)) (upTo uint64, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	newest := s.subscriptions.Load()
+	number, err := add(newest)
+	s.subscriptions.Store(max(newest, number)) // only after add, because publishers read it without the lock
+	return s.last, err
 }
 
 // Submit adds changes to a transaction and submits it. First it calls catchUp, without the lock, until no subscription is
