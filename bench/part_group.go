@@ -10,11 +10,11 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// These peers are qmgrd with another mode of direct delivery than a new group has.
-const (
-	directPersistent = "qmgrd-direct-persistent"
-	directOff        = "qmgrd-direct-off"
-)
+// directOff is qmgrd without direct delivery.
+const directOff = "qmgrd-direct-off"
+
+// inModeAll ends the rows that are measured in the mode all of direct delivery. The others have the mode of a new group.
+const inModeAll = ", mode all"
 
 const (
 	groupProducers = 16
@@ -38,10 +38,11 @@ func (t *trial) groupRoute() (from, to *qmgrdConn, r *route, err error) {
 			"DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(BENCH) USAGE(XMITQ) MAXMSGL(64512)"+unlimitedDepth,
 			"ALTER QMGR IGQ(ENABLED) CMDSCOPE(*)")
 	}
-	if mode := map[string]string{directPersistent: "persistent", directOff: "off"}[t.peer]; mode != "" && err == nil {
-		err = runIn(t.dir, "", from.peer.program(), "group", "direct", from.peer.manager, mode)
+	if t.peer == directOff && err == nil {
+		err = t.setDirect(from, "off")
 	}
-	if err := cmp.Or(err, from.peer.mqsc("DEFINE QREMOTE(OUT) RNAME(IN) RQMNAME(QM1)")); err != nil {
+	if err := cmp.Or(err, to.peer.mqsc("DEFINE QLOCAL(IDLE)"),
+		from.peer.mqsc("DEFINE QREMOTE(OUT) RNAME(IN) RQMNAME(QM1)", "DEFINE QREMOTE(IDLE) RNAME(IDLE) RQMNAME(QM1)")); err != nil {
 		return nil, nil, nil, err
 	}
 	r = &route{func(n int) error { return from.putAll("OUT", n, body, true) }, []counter{to.depth("IN")}}
@@ -57,26 +58,43 @@ func (t *trial) intraGroup() error {
 	if err := t.timeRoute("intra-group queuing", r); err != nil {
 		return err
 	}
-	body := make([]byte, shortSize)
-	for _, way := range []struct {
-		row                string
-		producers, divisor int
-		send               func(c *qmgrdConn, n int) error
-	}{
-		{"16 producers", groupProducers, 2, func(c *qmgrdConn, n int) error {
-			return repeatAndFlush(c, n, func(int) error { return c.Put("OUT", body, true) })
-		}},
-		{"asynchronous", 1, 1, func(c *qmgrdConn, n int) error { return c.putAll("OUT", n, body, false) }},
-		{"by turns", 1, 20, func(c *qmgrdConn, n int) error {
-			return repeatAndFlush(c, n, func(i int) error { return c.Put("OUT", body, i%2 == 0) })
-		}},
-	} {
-		each := max(t.items/way.divisor/way.producers, 1)
-		if err := t.timeProducers("intra-group queuing, "+way.row, from, r.leaves[0], way.producers, each, way.send); err != nil {
-			return err
-		}
+	body, depth := make([]byte, shortSize), r.leaves[0]
+	each := max(t.items/2/groupProducers, 1)
+	if err := t.timeProducers("intra-group queuing, 16 producers", from, depth, groupProducers, each, func(c *qmgrdConn, n int) error {
+		return repeatAndFlush(c, n, func(int) error { return c.Put("OUT", body, true) })
+	}); err != nil {
+		return err
 	}
-	return t.intraGroupIdle(from, to)
+	if err := t.intraGroupIdle("intra-group queuing, idle, persistent", from, to, true); err != nil {
+		return err
+	}
+	if err := t.intraGroupNonpersistent("", from, to, depth); err != nil || t.peer == directOff {
+		return err
+	}
+	if err := t.setDirect(from, "all"); err != nil {
+		return err
+	}
+	return t.intraGroupNonpersistent(inModeAll, from, to, depth)
+}
+
+func (t *trial) setDirect(member *qmgrdConn, mode string) error {
+	return runIn(t.dir, "", member.peer.program(), "group", "direct", member.peer.manager, mode)
+}
+
+// intraGroupNonpersistent measures the rows that have nonpersistent messages, and adds a suffix to their names.
+func (t *trial) intraGroupNonpersistent(suffix string, from, to *qmgrdConn, depth counter) error {
+	body := make([]byte, shortSize)
+	if err := t.timeProducers("intra-group queuing, asynchronous"+suffix, from, depth, 1, t.items, func(c *qmgrdConn, n int) error {
+		return c.putAll("OUT", n, body, false)
+	}); err != nil {
+		return err
+	}
+	if err := t.timeProducers("intra-group queuing, by turns"+suffix, from, depth, 1, max(t.items/20, 1), func(c *qmgrdConn, n int) error {
+		return repeatAndFlush(c, n, func(i int) error { return c.Put("OUT", body, i%2 == 0) })
+	}); err != nil {
+		return err
+	}
+	return t.intraGroupIdle("intra-group queuing, idle, nonpersistent"+suffix, from, to, false)
 }
 
 func (t *trial) timeProducers(row string, from *qmgrdConn, depth counter, producers, each int, send func(*qmgrdConn, int) error) error {
@@ -100,33 +118,28 @@ func (t *trial) timeProducers(row string, from *qmgrdConn, depth counter, produc
 }
 
 // intraGroupIdle times single messages from the put to the return of a waiting get.
-func (t *trial) intraGroupIdle(from, to *qmgrdConn) error {
-	if err := cmp.Or(to.peer.mqsc("DEFINE QLOCAL(IDLE)"), from.peer.mqsc("DEFINE QREMOTE(IDLE) RNAME(IDLE) RQMNAME(QM1)")); err != nil {
-		return err
-	}
+func (t *trial) intraGroupIdle(row string, from, to *qmgrdConn, persistent bool) error {
 	q, err := to.c.Open(bg, "IDLE", mq.InputShared)
 	if err != nil {
 		return err
 	}
-	for _, kind := range []string{"persistent", "nonpersistent"} {
-		times := make([]time.Duration, min(t.items, idleMessages))
-		for i := range times {
-			var arrived time.Time
-			got := make(chan error, 1)
-			go func() {
-				_, err := q.Get(bg, mq.GetOptions{Wait: stallLimit, Syncpoint: true})
-				arrived = time.Now()
-				got <- err
-			}()
-			time.Sleep(idlePause)
-			began := time.Now()
-			if err := cmp.Or(from.Put("IDLE", make([]byte, shortSize), kind == "persistent"), <-got, to.c.Commit(bg)); err != nil {
-				return err
-			}
-			times[i] = arrived.Sub(began)
+	times := make([]time.Duration, min(t.items, idleMessages))
+	for i := range times {
+		var arrived time.Time
+		got := make(chan error, 1)
+		go func() {
+			_, err := q.Get(bg, mq.GetOptions{Wait: stallLimit, Syncpoint: true})
+			arrived = time.Now()
+			got <- err
+		}()
+		time.Sleep(idlePause)
+		began := time.Now()
+		if err := cmp.Or(from.Put("IDLE", make([]byte, shortSize), persistent), <-got, to.c.Commit(bg)); err != nil {
+			return err
 		}
-		t.record("intra-group queuing, idle, "+kind, metricP50, "ms", percentile(times, 50).Seconds()*1000)
-		t.record("intra-group queuing, idle, "+kind, metricP99, "ms", percentile(times, 99).Seconds()*1000)
+		times[i] = arrived.Sub(began)
 	}
+	t.record(row, metricP50, "ms", percentile(times, 50).Seconds()*1000)
+	t.record(row, metricP99, "ms", percentile(times, 99).Seconds()*1000)
 	return exactly(0, to.depth("IDLE"))
 }

@@ -65,7 +65,7 @@ var parts = []part{
 	{"two-hops-backlog", 50_000, (*trial).twoHopsBacklog, []string{viaChannels}},
 	{"two-hops-idle", 200, (*trial).twoHopsIdle, []string{viaChannels}},
 	{"hub", 5000, (*trial).hub, []string{"nats", "rabbit-quorum"}},
-	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directPersistent, directOff}},
+	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directOff}},
 	{"aggregation", 5000, (*trial).aggregation, []string{"camel"}},
 }
 

@@ -17,7 +17,7 @@ func (r partRow) String() string { return fmt.Sprintf("%s (%d)", r.work, r.items
 
 var partPeerNames = map[string]string{viaChannels: "qmgrd, messages on channels", withNormalClass: "qmgrd, NPMCLASS(NORMAL)",
 	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline",
-	directPersistent: "qmgrd, direct delivery if persistent", directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT",
+	directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT",
 	withPunctualConsumer: "qmgrd, punctual consumer"}
 
 // partValue is 0 for what was not measured.
@@ -57,7 +57,7 @@ func (m *matrix) fastestPeer(row partRow, metric string) (ours, best Result) {
 	for _, r := range m.out.order {
 		switch {
 		case r.Work != row.String() || r.Metric != metric || r.Peer == "earlier":
-		case r.Peer == directPersistent || r.Peer == directOff: // modes of the feature itself
+		case r.Peer == directOff: // a mode of the feature itself
 		case r.Peer == "qmgrd":
 			ours = r
 		case product(r.Peer) == "qmgrd":

@@ -49,7 +49,7 @@ func TestReadmeFollowsOneMeasuredSection(t *testing.T) {
 		t.Fatalf("missing rows must fail and leave the README unchanged; the error is %v", err)
 	}
 	for _, h := range headlines {
-		for peer, rate := range map[string]float64{"qmgrd": 1000, viaChannels: 4000, directPersistent: 5000} {
+		for peer, rate := range map[string]float64{"qmgrd": 1000, viaChannels: 4000, directOff: 5000} {
 			(&trial{m: m, peer: peer, items: 100}).record(h.row, metricRate, "", rate)
 		}
 	}

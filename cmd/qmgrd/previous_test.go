@@ -17,14 +17,10 @@ func TestScriptsOfThePreviousRelease(t *testing.T) {
 	testtier.Long(t)
 	dir := testnet.ReleasedSource(t, testnet.PreviousRelease, "testdata/script")
 	differences, err := os.ReadFile("../../testdata/previous-differences.txt")
-	if err != nil {
-		t.Fatal(err)
+	if err == nil {
+		err = allowDifferences(dir, string(differences))
 	}
-	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
-		t.Fatal(err)
-	}
-	if err := allowDifferences(dir, string(differences), string(changelog)); err != nil {
 		t.Fatal(err)
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*.txt"))
@@ -33,22 +29,11 @@ func TestScriptsOfThePreviousRelease(t *testing.T) {
 
 var (
 	commentLine       = regexp.MustCompile(`(?m)^#.*\n`)
-	allowedDifference = regexp.MustCompile(`^(\S+): (wrong|wording|break): (\S.*)\n(?:  (.+)\n)?- (.+)\n\+ (.+)$`)
+	allowedDifference = regexp.MustCompile(`^(\S+): (?:wrong|wording): \S.*\n(?:  (.+)\n)?- (.+)\n\+ (.+)$`)
 )
 
-// newestBreaks returns the section "Breaks" of the changelog's newest release, as one line.
-func newestBreaks(changelog string) string {
-	_, releases, _ := strings.Cut(changelog, "\n## Compatibility promises\n")
-	_, newest, _ := strings.Cut(releases, "\n## ")
-	newest, _, _ = strings.Cut(newest, "\n## ")
-	_, breaks, _ := strings.Cut(newest, "\n### Breaks\n")
-	breaks, _, _ = strings.Cut(breaks, "\n### ")
-	return strings.Join(strings.Fields(breaks), " ")
-}
-
 // allowDifferences replaces lines of the scripts in dir. An entry must give a reason, and match exactly one line.
-// The reason for a break must be a quotation from the changelog.
-func allowDifferences(dir, entries, changelog string) error {
+func allowDifferences(dir, entries string) error {
 	for entry := range strings.SplitSeq(commentLine.ReplaceAllString(entries, ""), "\n\n") {
 		entry = strings.TrimSpace(entry)
 		if entry == "" {
@@ -58,10 +43,7 @@ func allowDifferences(dir, entries, changelog string) error {
 		if parts == nil {
 			return fmt.Errorf("an allowed difference needs a script, a reason, the old line and the new one:\n%s", entry)
 		}
-		if kind, reason := parts[2], parts[3]; kind == "break" && !strings.Contains(newestBreaks(changelog), reason) {
-			return fmt.Errorf("the changelog's newest release does not say under Breaks: %s", reason)
-		}
-		file, before, old, replacement := filepath.Join(dir, parts[1]), parts[4], parts[5], parts[6]
+		file, before, old, replacement := filepath.Join(dir, parts[1]), parts[2], parts[3], parts[4]
 		script, err := os.ReadFile(file)
 		if err != nil {
 			return err
@@ -86,13 +68,8 @@ func allowDifferences(dir, entries, changelog string) error {
 
 func TestAllowedDifferenceNeedsAReasonAndOneLine(t *testing.T) {
 	const script = "once\ntwice\ntwice\n"
-	const changelog = "\n## Compatibility promises\n\n## Unreleased\n\n### Breaks\n\nA new\ndefault.\n\n### Added\n\nA feature.\n" +
-		"\n## 0.1.0\n\n### Breaks\n\nAn old break.\n"
 	for entry, want := range map[string]string{
 		"# comment\n\na.txt: wrong: why\n- once\n+ new\n": "new\ntwice\ntwice\n",
-		"a.txt: break: A new default\n- once\n+ new":      "new\ntwice\ntwice\n",
-		"a.txt: break: A feature\n- once\n+ new":          script,
-		"a.txt: break: An old break\n- once\n+ new":       script,
 		"a.txt: upgrade note: why\n- once\n+ new":         script,
 		"a.txt: wording: why\n- twice\n+ new":             script,
 		"a.txt: wording: why\n- absent\n+ new":            script,
@@ -101,7 +78,7 @@ func TestAllowedDifferenceNeedsAReasonAndOneLine(t *testing.T) {
 		if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		err := allowDifferences(filepath.Dir(file), entry, changelog)
+		err := allowDifferences(filepath.Dir(file), entry)
 		got, _ := os.ReadFile(file)
 		if refused := want == script; string(got) != want || (err != nil) != refused {
 			t.Errorf("%q gives %q, %v", entry, got, err)

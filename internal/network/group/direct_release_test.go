@@ -20,7 +20,7 @@ func TestDirectDeliveryBesideRelease080(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	first := startGroup(t, 1, node.Config{}, testnet.Options{Process: true})[0]
-	first.WaitFor("DISPLAY GROUP", "DIRECT(ALL)", "DIRSAFE(ALL)")
+	first.WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)", "DIRSAFE(ALL)")
 	old := newMember(t, "QMG2", node.Config{}, testnet.Options{Release: testnet.EighthRelease}, first)
 	old.Start()
 	waitJoined(t, first, old)
@@ -36,7 +36,7 @@ func TestDirectDeliveryBesideRelease080(t *testing.T) {
 	old.Start()
 	equal(t, string(old.Get("INBOX").Body), "volatile")
 	old.Stop()
-	first.WaitFor("DISPLAY GROUP", "DIRECT(ALL)", "DIRSAFE(PERSISTENT)")
+	first.WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)", "DIRSAFE(PERSISTENT)")
 	old.Start()
 	waitJoined(t, first, old)
 

@@ -47,8 +47,7 @@ func TestModeChoosesWhatGoesDirectly(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineTraffic(a, b)
-	a.WaitFor("DISPLAY GROUP", "DIRECT(ALL)", "DIRSAFE(ALL)")
-	setDirect(t, direct.Persistent, a, b)
+	a.WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)", "DIRSAFE(ALL)")
 	equal(t, strings.Contains(fmt.Sprint(a.Explain("queue=NEXT").Steps), "delivers only persistent messages directly"), true)
 	next := a.Trace("queue=NEXT")
 	path := func(m *mq.Message) string {

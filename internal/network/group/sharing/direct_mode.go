@@ -10,18 +10,13 @@ import (
 
 // This file decides the group's mode of direct delivery.
 
-// Keys in the table meta.
-const (
-	directSetting = "direct"
-	directDefault = "direct-default" // applies while it has the revision of directSetting, so any later choice replaces it
-)
+// directSetting is the mode's key in the table meta.
+const directSetting = "direct"
 
-// initialMode gives a new group the mode all, in a form that release 0.8.0 reads as persistent.
-// A member on that release does not sync the receipt of a nonpersistent frame.
+// initialMode gives a new group its mode.
 func initialMode(k keyspace) clientv3.Op {
 	setting := k.key(meta, directSetting)
-	return clientv3.OpTxn([]clientv3.Cmp{unchanged(setting, 0)},
-		[]clientv3.Op{clientv3.OpPut(setting, string(direct.Persistent)), clientv3.OpPut(k.key(meta, directDefault), string(direct.All))}, nil)
+	return when(clientv3.OpPut(setting, string(direct.Persistent)), unchanged(setting, 0))
 }
 
 // SetDirect changes a group's mode of direct delivery.
@@ -32,18 +27,14 @@ func SetDirect(ctx context.Context, c clientv3.KV, group string, mode direct.Mod
 
 // ReadDirect returns a group's mode of direct delivery.
 func ReadDirect(ctx context.Context, c clientv3.KV, group string) (direct.Mode, error) {
-	k := keysOf(group)
-	resp, err := c.Txn(ctx).Then(clientv3.OpGet(k.key(meta, directSetting)), clientv3.OpGet(k.key(meta, directDefault))).Commit()
+	resp, err := c.Txn(ctx).Then(clientv3.OpGet(keysOf(group).key(meta, directSetting))).Commit()
 	if err != nil {
 		return direct.Off, err
 	}
-	return modeOf(entryAt(resp, 0), entryAt(resp, 1)), nil
+	return modeOf(entryAt(resp, 0)), nil
 }
 
-func modeOf(setting, byDefault Entry) direct.Mode {
-	if byDefault.Revision == setting.Revision {
-		setting = byDefault
-	}
+func modeOf(setting Entry) direct.Mode {
 	if setting.Value == "" {
 		return direct.Off
 	}
@@ -59,18 +50,13 @@ func (m *Member) DirectMode() direct.Mode {
 }
 
 // directMode is off while a member is active that would take a copy for an ordinary message.
-// A new group's default does not apply while a member is active that could lose a nonpersistent message.
 func (v *view) directMode() direct.Mode {
-	byDefault := v.tables[meta][directDefault]
 	for member, e := range v.tables[Active] {
 		if v.tables[links][member].Revision != e.Revision {
 			return direct.Off
 		}
-		if v.tables[synced][member].Revision != e.Revision {
-			byDefault = Entry{}
-		}
 	}
-	return modeOf(v.tables[meta][directSetting], byDefault)
+	return modeOf(v.tables[meta][directSetting])
 }
 
 // SafeDirectMode returns the widest mode in which no member, active or not, loses a message on its way.
