@@ -90,6 +90,9 @@ func TestAnOvertakenSubscriptionHasOneIdentifier(t *testing.T) {
 	if got := r.m.subs.NameByID(want); got != "SLOW" {
 		t.Errorf("the SUBID names %q", got)
 	}
+	if got := r.m.subs.OwnerOf(o.Def().Get("DEST")); got != o.sub.Load() {
+		t.Errorf("the managed queue's owner is %v", got)
+	}
 }
 
 // The branch's record must not count DURING among the subscriptions that have their copies.

@@ -76,6 +76,14 @@ func (subs *Subscriptions) NameByID(id string) string {
 	return ""
 }
 
+// OwnerOf returns the subscription whose managed queue this is, or nil.
+func (subs *Subscriptions) OwnerOf(queue string) *pubsub.Sub {
+	if o := subs.m.catalog.ByManagedQueue(queue); o != nil {
+		return o.Subscription()
+	}
+	return nil
+}
+
 // Alter adds a new definition of an existing, latched subscription to a change. The subscription keeps its topic and its
 // grouping, and also its expiry time unless restartExpiry is set.
 func (subs *Subscriptions) Alter(change *Change, o *Object, d *Def, restartExpiry bool) error {

@@ -117,7 +117,7 @@ func isFlow(m *qmgr.Manager, application string) bool {
 // whyUnread says why a queue has no consumer. more is the number of messages that are about to be put.
 func whyUnread(m *qmgr.Manager, q *qmgr.Queue, d *qmgr.Def, more int) string {
 	const text = "no application has it open for input"
-	if s := OwnerOf(m, d.Name); s != nil && s.Conn() == "" && strings.HasPrefix(d.Name, managedDurable) {
+	if s := m.Subscriptions().OwnerOf(d.Name); s != nil && s.Conn() == "" && s.Durable {
 		return text + ": " + describeUnused(m, s, q.LastGet())
 	}
 	if why := q.TriggerObstacle(more); why != discard.None && (more == 0 || why != discard.TriggerUnanswered) {
@@ -142,27 +142,6 @@ func triggerSettings(d *qmgr.Def, why discard.Reason) string {
 }
 
 // The names of managed queues begin with these.
-const (
-	managedDurable    = "SYSTEM.MANAGED.DURABLE."
-	managedNondurable = "SYSTEM.MANAGED.NDURABLE."
-)
-
-// OwnerOf returns the subscription whose managed queue this is, or nil. The queue's name ends with the end of the SUBID.
-func OwnerOf(m *qmgr.Manager, queue string) *pubsub.Sub {
-	serial, managed := strings.CutPrefix(queue, managedDurable)
-	if !managed {
-		serial, managed = strings.CutPrefix(queue, managedNondurable)
-	}
-	if !managed {
-		return nil
-	}
-	name := m.Subscriptions().NameByID(fmt.Sprintf("%X%s", fmt.Sprintf("AMQ %-12.12s", m.Name()), serial))
-	if o := m.Lookup(qmgr.ClassSub, name); o != nil {
-		return o.Subscription()
-	}
-	return nil
-}
-
 func describeUnused(m *qmgr.Manager, s *pubsub.Sub, lastGet time.Time) string {
 	_, _, used := s.Counters()
 	if lastGet.After(used) {

@@ -94,7 +94,7 @@ func TestDetailOfAnUnknownName(t *testing.T) {
 
 func TestSystemQueuesWithApplicationsMessagesAreNotInternal(t *testing.T) {
 	for internal, names := range map[bool][]string{
-		false: {"ORDERS", "ADMIN.Q", qmgr.InboxPrefix + "1", qmgr.PublicationQueue, managedDurable + "1", "SYSTEM.DDELAY.LOCAL.QUEUE",
+		false: {"ORDERS", "ADMIN.Q", qmgr.InboxPrefix + "1", qmgr.PublicationQueue, "SYSTEM.MANAGED.DURABLE.1", "SYSTEM.DDELAY.LOCAL.QUEUE",
 			"SYSTEM.BROKER.AGGR.REPLY", "SYSTEM.BROKER.AGGR.P.UNKNOWN", "SYSTEM.DEAD.LETTER.QUEUE", "SYSTEM.CLUSTER.TRANSMIT.QUEUE",
 			"SYSTEM.QSG.TRANSMIT.QUEUE", "SYSTEM.DEFAULT.LOCAL.QUEUE", "SYSTEM.OF.A.NEW.FEATURE"},
 		true: {"SYSTEM.RETAINED.PUB.QUEUE", "SYSTEM.ADMIN.QMGR.EVENT", "SYSTEM.BROKER.AGGR.TIMEOUT", "SYSTEM.CHANNEL.SYNCQ",

@@ -34,7 +34,7 @@ func QueueOwner(m *qmgr.Manager, queue string, admin bool) string {
 			return strings.TrimSpace(d.Get("DESCR"))
 		}
 	}
-	switch s := OwnerOf(m, queue); {
+	switch s := m.Subscriptions().OwnerOf(queue); {
 	case s == nil:
 		return ""
 	case !admin:

@@ -87,6 +87,7 @@ type Catalog[O Object] struct {
 	byQueueID map[store.QID]O
 	byTopic   map[string]O           // topic objects by TOPICSTR, except for the empty one
 	bySubID   map[string]O           // in upper case
+	byManaged map[string]O           // subscriptions, by the name of their managed queue
 	byOwner   map[Key]map[O]struct{} // by ownerPrefix
 
 	nextQueueID atomic.Uint32
@@ -96,7 +97,7 @@ type Catalog[O Object] struct {
 // New returns an empty catalog.
 func New[O Object](host Host[O], o Options) *Catalog[O] {
 	c := &Catalog[O]{host: host, opt: o, byName: map[objdef.Class]map[string]O{}, byQueueID: map[store.QID]O{},
-		byTopic: map[string]O{}, bySubID: map[string]O{}, byOwner: map[Key]map[O]struct{}{}}
+		byTopic: map[string]O{}, bySubID: map[string]O{}, byManaged: map[string]O{}, byOwner: map[Key]map[O]struct{}{}}
 	c.nextQueueID.Store(1)
 	c.completer.start = o.Go
 	return c
@@ -203,6 +204,13 @@ func (c *Catalog[O]) BySubID(id string) O {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.bySubID[strings.ToUpper(id)]
+}
+
+// ByManagedQueue returns the subscription whose managed queue has a name.
+func (c *Catalog[O]) ByManagedQueue(queue string) O {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.byManaged[queue]
 }
 
 // List returns the objects that match a name, which may end in an asterisk. Each class is in name order.
@@ -325,9 +333,12 @@ func (c *Catalog[O]) defineLocked(o O, d *objdef.Def, queueID store.QID) {
 	switch {
 	case e.Class == objdef.ClassSub:
 		if old != nil {
-			deleteIf(c.bySubID, subID(old), o)
+			c.unindexSubLocked(o, old)
 		}
 		c.bySubID[subID(d)] = o
+		if queue := objdef.ManagedQueue(d); queue != "" {
+			c.byManaged[queue] = o
+		}
 	case e.Class == objdef.ClassTopic && d.Get("TOPICSTR") != "":
 		c.byTopic[d.Get("TOPICSTR")] = o
 	case queueID != 0 && e.queueID == 0:
@@ -342,7 +353,7 @@ func (c *Catalog[O]) removeLocked(o O) {
 	deleteIf(c.byName[e.Class], e.Name, o)
 	deleteIf(c.byQueueID, e.queueID, o)
 	if d := e.Def(); e.Class == objdef.ClassSub && d != nil {
-		deleteIf(c.bySubID, subID(d), o)
+		c.unindexSubLocked(o, d)
 	}
 	if owner := (Key{e.Class, ownerPrefix(e.Class, e.Name)}); owner.Name != "" {
 		delete(c.byOwner[owner], o)
@@ -350,6 +361,11 @@ func (c *Catalog[O]) removeLocked(o O) {
 			delete(c.byOwner, owner)
 		}
 	}
+}
+
+func (c *Catalog[O]) unindexSubLocked(o O, d *objdef.Def) {
+	deleteIf(c.bySubID, subID(d), o)
+	deleteIf(c.byManaged, objdef.ManagedQueue(d), o)
 }
 
 // deleteIf deletes a key unless it now belongs to another object.
