@@ -104,6 +104,14 @@ func Decode(t Type, b []byte, c Codec) (API, Body, error) {
 	return a, body, d.err
 }
 
+// DecodeGet is Decode for an MQGET. It fills the caller's body, so that it allocates none.
+func DecodeGet(b []byte, c Codec, body *Get) (API, error) {
+	d := NewDecoder(b, c)
+	a := d.api()
+	body.decode(d)
+	return a, d.err
+}
+
 // encoders are used again: bodies take them by interface, so that each would be allocated.
 var encoders = sync.Pool{New: func() any { return new(Encoder) }}
 

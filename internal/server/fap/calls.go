@@ -3,6 +3,7 @@ package fap
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -26,13 +27,14 @@ func (c *conv) serveNow(m call) (served bool, err error) {
 	if m.h.Type == wire.MQPUT1 {
 		return c.publishNow(m)
 	}
+	if m.h.Type == wire.MQGET {
+		return c.getNow(m)
+	}
 	a, b, err := decode(m.h, m.body)
 	if err != nil {
 		return true, c.badStructure(m, err)
 	}
 	switch b := b.(type) {
-	case *wire.Get:
-		return c.get(m, a, b)
 	case *wire.Request:
 		return true, c.request(m, b)
 	case *wire.Notify:
@@ -215,8 +217,14 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 		return nil // no answer: the client does not wait for one
 	}
 	md.Version, pmo.Version = mdVersion, pmoVersion
-	return c.reply(m.h, api(err, a.Hobj), &wire.PutReply{MD: *md, PMO: *pmo, DataLength: int32(len(b.Data))})
+	r := putReplies.Get().(*wire.PutReply)
+	defer putReplies.Put(r)
+	*r = wire.PutReply{MD: *md, PMO: *pmo, DataLength: int32(len(b.Data))}
+	return c.reply(m.h, api(err, a.Hobj), r)
 }
+
+// putReplies are used again, because near a memory limit a little garbage causes a whole collection.
+var putReplies = sync.Pool{New: func() any { return new(wire.PutReply) }}
 
 // runWoken sends the messages that a verb has made available, when its own answer is on its way.
 func (c *conv) runWoken() { c.conn.RunWoken(c) }

@@ -7,6 +7,20 @@ import (
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
+// getNow serves MQGET in the reader.
+func (c *conv) getNow(m call) (served bool, err error) {
+	codec, ok := m.h.Codec()
+	if !ok {
+		return true, c.badStructure(m, ccsidError(m.h.CCSID))
+	}
+	var b wire.Get
+	a, err := wire.DecodeGet(m.body, codec, &b)
+	if err != nil {
+		return true, c.badStructure(m, err)
+	}
+	return c.get(m, a, &b)
+}
+
 // get serves MQGET. While it waits, the client may end it from another conversation (SPI NOTIFY). served is false if deliveries
 // are paused and this is not the conversation's goroutine.
 func (c *conv) get(m call, a wire.API, b *wire.Get) (served bool, err error) {
