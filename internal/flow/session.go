@@ -42,7 +42,7 @@ func (s *session) connect() (err error) {
 		s.handles = map[openQueue]qmgr.Handle{}
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
-			Internal: s.internal, Essential: s.internal, SkipDamaged: true, WaitsForGroup: true, WaitsFor: s.waitsFor,
+			Internal: s.internal, Essential: s.internal, SkipDamaged: true, Flow: true, WaitsFor: s.waitsFor,
 			Reserve: s.reserve, ReserveAbove: shortMessage,
 		})
 	}

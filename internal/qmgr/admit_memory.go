@@ -51,7 +51,7 @@ func (p *putting) addsToBacklog() bool {
 // storesReply reports whether a flow moves a reply to its aggregation. That adds nothing, and only completing aggregations frees them.
 func (p *putting) storesReply() bool {
 	name := p.to.queue.obj.Name
-	return p.c.opt.WaitsForGroup && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
+	return p.c.opt.Flow && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
 }
 
 // refuseForMemory counts a refusal, unless the connection only explains a put, and returns its cause.
@@ -136,7 +136,7 @@ const freeHandles = 4
 func (c *Conn) mayHold(op, object string, lasting bool) error {
 	work := alarm.Resource
 	switch o := &c.opt; {
-	case o.Internal, o.Commands, o.WaitsForGroup, o.Brief && c.who.Admin: // their number is bounded
+	case o.Internal, o.Commands, o.Flow, o.Brief && c.who.Admin: // their number is bounded
 		work = 0
 	case c.who.Admin, o.Brief:
 		work = alarm.AdminResource

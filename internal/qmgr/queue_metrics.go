@@ -71,7 +71,9 @@ func reportedQueues(m *Manager, wanted func(name string) bool) (queues []*Object
 			*list = append(*list, o)
 		}
 	}
-	return slices.Concat(deep, occupied, open, idle)[:rows], false
+	queues = slices.Concat(deep, occupied, open, idle)[:rows]
+	slices.SortFunc(queues, compareNames)
+	return queues, false
 }
 
 func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
@@ -79,7 +81,6 @@ func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
 }
 
 func metricsOfEach(m *Manager, queues []*Object) []QueueMetrics {
-	slices.SortFunc(queues, compareNames)
 	now := m.opt.Clock.Now()
 	all := make([]QueueMetrics, 0, len(queues))
 	for _, o := range queues {
