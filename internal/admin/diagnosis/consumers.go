@@ -141,7 +141,6 @@ func triggerSettings(d *qmgr.Def, why discard.Reason) string {
 	return strings.Join(keywords, " ")
 }
 
-// The names of managed queues begin with these.
 func describeUnused(m *qmgr.Manager, s *pubsub.Sub, lastGet time.Time) string {
 	_, _, used := s.Counters()
 	if lastGet.After(used) {
