@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // controlReader takes one message at a time, so that a crash repeats only the latest.
@@ -45,7 +46,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	case d.Relation != nil:
 		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
-		d.Update.PutAt = putSerial(d.md)
+		d.Update.PutAt, d.Update.BeforeStart = putSerial(d.md), qmgr.PutBefore(d.token, e.controlAtStart)
 		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
 	case d.Receipt != nil:
 		e.receiveReceipt(d.Sender(), *d.Receipt)
@@ -171,7 +172,7 @@ func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error
 			return err
 		}
 		l := p.e.links[p.peer]
-		l.reported, l.members = true, u.Members
+		l.reported, l.members = l.reported || !u.BeforeStart, u.Members // every start asks for another snapshot
 	}
 	if len(patterns) == 0 {
 		return nil

@@ -68,6 +68,8 @@ type Engine struct {
 	incidents incident.Table
 	stop      func()
 
+	controlAtStart mqi.Token // the mark of the control queue
+
 	runID    uint32             // see hierarchy.Entry
 	entries  atomic.Uint64      // the last number in this run
 	arrivals hierarchy.Arrivals // used only by the reader of publications
@@ -134,6 +136,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 // Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
 func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m, e.queues.m = m, m
+	e.controlAtStart = e.queues.mark(controlQueue)
 	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.stamps.load(m), e.losses.load(m), e.loadRequests()); err != nil {

@@ -132,6 +132,14 @@ func (q *systemQueues) logRefusals() {
 	}
 }
 
+// mark returns the token with which qmgr.PutBefore recognizes the messages that a queue has now.
+func (q *systemQueues) mark(queue string) (mark mqi.Token) {
+	if o := q.m.Lookup(qmgr.ClassQueue, queue); o != nil && o.Queue != nil {
+		_, mark = o.Queue.Mark()
+	}
+	return mark
+}
+
 // drained reports whether the publication queue is empty.
 func (q *systemQueues) drained() bool {
 	o := q.m.Lookup(qmgr.ClassQueue, qmgr.PublicationQueue)

@@ -58,6 +58,7 @@ type delivery struct {
 	*proxysub.Message
 	payload []byte
 	md      *mqi.MD
+	token   mqi.Token
 	conn    *qmgr.Conn
 
 	blockages *mover.Blockages
@@ -224,7 +225,7 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 	if err != nil {
 		err = malformed(err)
 	} else {
-		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn, &r.blockages, exhausted})
+		err = r.handle(ctx, delivery{header, payload, &m.MD, m.Token, r.in.conn, &r.blockages, exhausted})
 	}
 	if d, ok := errors.AsType[doubt](err); ok {
 		return r.deadLetterCopy(ctx, m, d)

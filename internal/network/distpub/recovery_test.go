@@ -446,3 +446,31 @@ func TestSpareCopyDoesNotReplaceThatForAnAwaitedNeighbor(t *testing.T) {
 		host.WaitDepth("DLQ", 1)
 	})
 }
+
+// The backup has a snapshot that was still waiting on its queue. It says nothing about the child's later subscriptions.
+func TestSnapshotInABackupIsNoReport(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		child.subscribe("EARLIER", "E")
+		parent.waitProxies("E")
+		settle(parent, child)
+		parent.MQSC("ALTER QLOCAL(%s) GET(DISABLED)", control)
+		child.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
+		time.Sleep(time.Second)
+		restore := parent.BackUpOnline()
+		parent.MQSC("ALTER QLOCAL(%s) GET(ENABLED)", control)
+		child.subscribe("LATER", "L")
+		parent.waitProxies("E", "L")
+		child.stopChannel(child.Name + "." + parent.Name)
+
+		restore()
+		parent.MQSC("ALTER QLOCAL(%s) GET(ENABLED)", control)
+		parent.WaitDepth(control, 0)
+		time.Sleep(time.Second) // for a hold that has wrongly ended
+		parent.publish("L", "x")
+		testnet.ResetChannels(parent.Node, child.Node)
+		child.expect("LATER", "x")
+		parent.waitProxies("E", "L")
+		parent.WaitLog("AMQ5831I")
+	})
+}

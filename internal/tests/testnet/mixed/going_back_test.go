@@ -22,14 +22,20 @@ func TestGoingBackLosesNoPublicationForANewerSubscription(t *testing.T) {
 	for _, release := range testnet.PartnersSince(testnet.SeventhRelease) {
 		mixes(t, release, []string{"A"}, func(t *testing.T, hub, child *node) {
 			hierarchy(hub, child)
+			stopReports := func() {
+				child.MQSC("STOP CHANNEL(B.A)")
+				child.WaitFor("DISPLAY CHSTATUS(B.A)", "STATUS(STOPPED)")
+			}
+			stopReports()
+			hub.WaitDepth("SYSTEM.INTER.QMGR.CONTROL", 0) // these releases would take a snapshot in the copy for a new one
 			hub.Stop()
 			saved := t.TempDir()
 			check(t, os.CopyFS(saved, os.DirFS(hub.Dir())))
 			hub.Upgrade()
+			child.MQSC("START CHANNEL(B.A)")
 			subscribe(hub, child, "LATER")
 			awaitProxy(hub, child, "LATER")
-			child.MQSC("STOP CHANNEL(B.A)")
-			child.WaitFor("DISPLAY CHSTATUS(B.A)", "STATUS(STOPPED)")
+			stopReports()
 
 			hub.Stop()
 			check(t, os.RemoveAll(hub.Dir()))
