@@ -46,7 +46,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	case d.Relation != nil:
 		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
-		d.Update.PutAt, d.Update.BeforeStart = putSerial(d.md), qmgr.PutBefore(d.token, e.controlAtStart)
+		d.Update.PutAt, d.Update.MayBeStale = putSerial(d.md), e.mayBeFromABackup(d)
 		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
 	case d.Receipt != nil:
 		e.receiveReceipt(d.Sender(), *d.Receipt)
@@ -61,6 +61,12 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	_ = e.flushPeer(ctx, d.Sender(), false)
 	e.pending.schedule()
 	return e.storeReceived(d)
+}
+
+// mayBeFromABackup reports whether a message was on its queue at the start, or is addressed to a predecessor, like one from the sender's
+// backup. A current snapshot follows in both cases: every start asks for one, and a peer sends one when it adopts the new incarnation.
+func (e *Engine) mayBeFromABackup(d delivery) bool {
+	return qmgr.PutBefore(d.token, e.controlAtStart) || d.To != 0 && d.To != e.recovery.Self
 }
 
 // hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and
@@ -172,7 +178,7 @@ func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error
 			return err
 		}
 		l := p.e.links[p.peer]
-		l.reported, l.members = l.reported || !u.BeforeStart, u.Members // every start asks for another snapshot
+		l.reported, l.members = l.reported || !u.MayBeStale, u.Members
 	}
 	if len(patterns) == 0 {
 		return nil

@@ -22,7 +22,7 @@ import (
 type link struct {
 	proxysub.Link
 	generation string               // changes when the relation or the cluster member is a new one
-	reported   bool                 // a complete snapshot has arrived since the start
+	reported   bool                 // a complete and current snapshot has arrived
 	late       bool                 // publications had flowed before it was created; see bypass
 	members    int                  // see proxysub.Update
 	probed     []pubsub.Pattern     // the probes that it has confirmed

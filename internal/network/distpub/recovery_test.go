@@ -474,3 +474,32 @@ func TestSnapshotInABackupIsNoReport(t *testing.T) {
 		parent.WaitLog("AMQ5831I")
 	})
 }
+
+// The snapshot was waiting on the middle's transmission queue, and does not have the leaf's later subscription.
+func TestSnapshotInANeighborsBackupIsNoReport(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		nodes := chain(t, 3)
+		root, middle, leaf := nodes[0], nodes[1], nodes[2]
+		settle(nodes...)
+		middle.stopChannel(middle.Name + "." + root.Name)
+		middle.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
+		time.Sleep(time.Second)
+		restoreRoot, restoreMiddle := root.BackUpOnline(), middle.BackUpOnline()
+		middle.MQSC("START CHANNEL(%s.%s)", middle.Name, root.Name)
+		leaf.subscribe("LATER", "L")
+		root.waitProxies("L")
+		settle(nodes...)
+		leaf.stopChannel(leaf.Name + "." + middle.Name)
+
+		middle.Stop()
+		restoreRoot()
+		restoreMiddle()
+		testnet.ResetChannels(root.Node, middle.Node)
+		time.Sleep(10 * time.Second) // for a recovery that has wrongly ended
+		root.publish("L", "x")
+		time.Sleep(time.Second)
+		testnet.ResetChannels(middle.Node, leaf.Node)
+		leaf.expect("LATER", "x")
+		root.WaitLog("AMQ5831I")
+	})
+}

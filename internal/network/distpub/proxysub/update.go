@@ -20,8 +20,8 @@ type Update struct {
 	Seq    uint64           `json:"seq,omitempty"`
 	// PutAt is not sent. The receiver sets it to the put time of the message, which is from the same clock as Series.
 	PutAt hierarchy.Serial `json:"-"`
-	// BeforeStart is not sent. The receiver sets it if the message was on its queue when it started, so that it may come from a backup.
-	BeforeStart bool `json:"-"`
+	// MayBeStale is not sent. The receiver sets it if the message may come from a backup.
+	MayBeStale bool `json:"-"`
 	// Check marks an empty update that is sent long after the others. Any that is missing when it arrives counts as lost.
 	Check bool `json:"check,omitempty"`
 
