@@ -63,10 +63,12 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	return e.storeReceived(d)
 }
 
-// mayBeFromABackup reports whether a message was on its queue at the start, or is addressed to a predecessor, like one from the sender's
-// backup. A current snapshot follows in both cases: every start asks for one, and a peer sends one when it adopts the new incarnation.
+// mayBeFromABackup reports whether a message was on its queue at the start, or was put for a predecessor before the start, like one from
+// the sender's backup. A current snapshot follows: every start asks for one, and a peer sends one when it adopts the new incarnation.
+// That needs both channels, so a later message for a predecessor is trusted. The clocks need only agree to within the backup's age.
 func (e *Engine) mayBeFromABackup(d delivery) bool {
-	return qmgr.PutBefore(d.token, e.controlAtStart) || d.To != 0 && d.To != e.recovery.Self
+	toPredecessor := d.To != 0 && d.To != e.recovery.Self
+	return qmgr.PutBefore(d.token, e.controlAtStart) || toPredecessor && int64(putSerial(d.md)) < e.startedAt.UnixMicro()
 }
 
 // hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and

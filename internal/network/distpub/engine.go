@@ -68,6 +68,7 @@ type Engine struct {
 	incidents incident.Table
 	stop      func()
 
+	startedAt      time.Time
 	controlAtStart mqi.Token // the mark of the control queue
 
 	runID    uint32             // see hierarchy.Entry
@@ -136,7 +137,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 // Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
 func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m, e.queues.m = m, m
-	e.controlAtStart = e.queues.mark(controlQueue)
+	e.startedAt, e.controlAtStart = m.Clock().Now(), e.queues.mark(controlQueue)
 	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.stamps.load(m), e.losses.load(m), e.loadRequests()); err != nil {

@@ -503,3 +503,22 @@ func TestSnapshotInANeighborsBackupIsNoReport(t *testing.T) {
 		root.WaitLog("AMQ5831I")
 	})
 }
+
+// B sends a snapshot when its channel starts. It cannot learn of the restore, so it addresses that to the hub's predecessor.
+func TestNeighborThatCannotReceiveStillReports(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, a, b := star(t)
+		listen(a)
+		hub.stopChannel("HUB.B")
+		restore := hub.BackUpOnline()
+		time.Sleep(5 * time.Second)
+		restore()
+		testnet.ResetChannels(a.Node, hub.Node)
+		b.stopChannel("B.HUB")
+		b.MQSC("RESET CHANNEL(B.HUB)\nSTART CHANNEL(B.HUB)")
+		hub.publish("N/A", "x")
+		if took := a.timeUntil("LQ", 1); took > 10*time.Second {
+			t.Errorf("the hold lasted %v", took)
+		}
+	})
+}
