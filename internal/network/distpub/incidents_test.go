@@ -424,3 +424,20 @@ func TestUnusableDeadLetterQueueDoesNotHoldUpAnUnknownMember(t *testing.T) {
 		hub.WaitDepth(pubs, 0)
 	})
 }
+
+// Without its state queue the host begins an epoch, although no parent has changed.
+func TestLostStateCastsNoDoubtOnAKnownMember(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		host, _, a, b := hostedCluster(t)
+		host.MQSC("ALTER QLOCAL(%s) GET(DISABLED)", pubs)
+		a.publish("N/1", "x")
+		host.WaitDepth(pubs, 1)
+		host.MQSC("DELETE QLOCAL(SYSTEM.HIERARCHY.STATE) PURGE")
+		host.Restart()
+		host.MQSC("DEFINE QLOCAL(SYSTEM.HIERARCHY.STATE) DEFPSIST(YES)\nALTER QMGR PSMODE(ENABLED)\nALTER QLOCAL(%s) GET(ENABLED)", pubs)
+		b.expect("LQ", "x")
+		time.Sleep(time.Second)
+		host.expect("DLQ")
+		reportsNothing(host)
+	})
+}

@@ -50,6 +50,15 @@ func (c *clusters) knownAfter(current, next hierarchy.Epoch) (known map[pubsub.P
 	return known, entries
 }
 
+// assumeEpoch raises the epoch in place of a state that is lost. No parent has changed, so the members' publications are not in doubt.
+func (e *Engine) assumeEpoch(next hierarchy.Epoch) {
+	known, entries := e.clusters.knownAfter(e.relations.state.Epoch, next)
+	e.relations.state.Epoch, e.clusters.known = next, known
+	if len(entries) > 0 {
+		e.m.SubmitState(entries...) // the start does not wait for the store, which may be full
+	}
+}
+
 // knownSince returns routing.View.KnownSince. It leaves out the members that have left or were re-created.
 func (c *clusters) knownSince() map[pubsub.Peer]hierarchy.Epoch {
 	since := map[pubsub.Peer]hierarchy.Epoch{}

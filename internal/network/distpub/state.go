@@ -73,7 +73,7 @@ func (e *Engine) loadState(ctx context.Context) error {
 	})
 	switch r.loaded = err == nil; {
 	case err != nil:
-		r.state.Epoch = cmp.Or(r.state.Epoch, e.now()) // later than every relation began, so that publications keep flowing
+		e.assumeEpoch(cmp.Or(r.state.Epoch, e.now())) // later than every relation began, so that publications keep flowing
 	case stored != nil:
 		stored.Epoch = max(stored.Epoch, r.state.Epoch)
 		r.state = *stored
@@ -91,7 +91,8 @@ func (e *Engine) recoverState() {
 		if e.relations.copied || peer.Cluster != "" {
 			continue
 		}
-		if s.Epoch = max(s.Epoch, e.now()); peer.QMgr == e.configuredParent() {
+		e.assumeEpoch(max(s.Epoch, e.now()))
+		if peer.QMgr == e.configuredParent() {
 			s.Parent = hierarchy.Parent{Name: peer.QMgr, Since: 1, Active: true}
 		} else {
 			s.Children = append(s.Children, hierarchy.Child{Name: peer.QMgr, Since: 1})

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A warning of missed or doubled publications needs a cause in the plan. No plan has one for a late clustered topic or for two routes.
+// A warning of missed or doubled publications needs a cause in the plan. No plan has one for two routes.
 
 // Log entries, and the words that tell their causes apart.
 const (
@@ -14,6 +14,7 @@ const (
 	doubledPublications = "AMQ5839W"
 
 	guessedEpoch      = "was unknown here when a parent changed"
+	lateTopic         = "has only learned after its restore that topic"
 	forgottenNeighbor = "is a neighbor that this queue manager had forgotten"
 )
 
@@ -42,6 +43,10 @@ func (w *world) checkWarnings() {
 func (w *world) explains(warning warning) bool {
 	if strings.Contains(warning.text, guessedEpoch) {
 		return w.mayGuessEpoch(warning.node, warning.period, warning.period)
+	}
+	if strings.Contains(warning.text, lateTopic) { // a member that is removed forgets the topic, and really publishes only locally
+		return w.between(0, warning.period, []string{restore}).on(warning.node).exist() &&
+			w.between(warning.period, warning.period, []string{removeMember}).on(warning.node).exist()
 	}
 	found := forgottenName.FindStringSubmatch(warning.text)
 	return found != nil && w.between(0, warning.period, []string{restore, recreate}).on(warning.node).where(func(d *disturbance) bool {
