@@ -166,10 +166,19 @@ func (m *Manager) unfire(u *uow, list []*firing) {
 		}
 		u.cause(func() {
 			if f.depth {
-				m.changeOwn(f.q, true, attrvalue.Values{"TRIGGER": "YES"})
+				m.rearm(f)
 			}
 			m.recheck(f.q)
 		})
+	}
+}
+
+// rearm switches TRIGTYPE(DEPTH) on again. If that cannot be stored, it puts the trigger message after all, because the application that
+// it starts must switch triggering on.
+func (m *Manager) rearm(f *firing) {
+	m.changeOwn(f.q, true, attrvalue.Values{"TRIGGER": "YES"})
+	if f.q.cfg.Load().watch.trigger == mqi.MQTT_NONE && !f.q.isDead() {
+		m.fireAlone([]*firing{f})
 	}
 }
 

@@ -109,3 +109,18 @@ func TestTriggerStoreRefuses(t *testing.T) {
 		r.want(1, typ+" afterwards")
 	}
 }
+
+// The disk has room for NOTRIGGER, but neither for the put nor for switching triggering on again.
+func TestTriggerDepthThatCannotBeSwitchedOnAgain(t *testing.T) {
+	r := newTrigRig(t, "TRIGTYPE", "DEPTH", "TRIGDPTH", "1")
+	r.fault.fail = func(tx *store.Tx) error {
+		if tx.Persistent() && !r.m.Lookup(ClassQueue, "A").Def().Yes("TRIGGER") {
+			return store.ErrFull
+		}
+		return nil
+	}
+	md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+	md.Persistence = mqi.MQPER_PERSISTENT
+	wantRC(t, r.app.Put(bg, r.a, &md, &pmo, []byte("x")), mqi.MQRC_Q_SPACE_NOT_AVAILABLE)
+	r.want(1, "only the triggered application can switch it on")
+}

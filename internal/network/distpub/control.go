@@ -65,7 +65,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 
 // mayBeFromABackup reports whether a message was on its queue at the start, or was put for a predecessor before the start, like one from
 // the sender's backup. A current snapshot follows: every start asks for one, and a peer sends one when it adopts the new incarnation.
-// That needs both channels, so a later message for a predecessor is trusted. The clocks need only agree to within the backup's age.
+// That needs both channels, so a later message for a predecessor is trusted. A slow clock at the sender can therefore prolong a hold.
 func (e *Engine) mayBeFromABackup(d delivery) bool {
 	toPredecessor := d.To != 0 && d.To != e.recovery.Self
 	return qmgr.PutBefore(d.token, e.controlAtStart) || toPredecessor && int64(putSerial(d.md)) < e.startedAt.UnixMicro()
