@@ -46,7 +46,8 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	case d.Relation != nil:
 		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
-		d.Update.PutAt, d.Update.MayBeStale = putSerial(d.md), e.mayBeFromABackup(d)
+		d.Update.PutAt = putSerial(d.md)
+		d.Update.MayBeStale = e.mayBeFromABackup(d)
 		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
 	case d.Receipt != nil:
 		e.receiveReceipt(d.Sender(), *d.Receipt)
@@ -68,7 +69,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 // That needs both channels, so a later message for a predecessor is trusted. A slow clock at the sender can therefore prolong a hold.
 func (e *Engine) mayBeFromABackup(d delivery) bool {
 	toPredecessor := d.To != 0 && d.To != e.recovery.Self
-	return qmgr.PutBefore(d.token, e.controlAtStart) || toPredecessor && int64(putSerial(d.md)) < e.startedAt.UnixMicro()
+	return qmgr.PutBefore(d.token, e.controlAtStart) || toPredecessor && int64(d.Update.PutAt) < e.startedAt.UnixMicro()
 }
 
 // hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and

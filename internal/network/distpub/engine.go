@@ -138,7 +138,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m, e.queues.m = m, m
 	e.startedAt, e.controlAtStart = m.Clock().Now(), e.queues.mark(controlQueue)
-	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
+	e.runID = uint32(proxysub.Digest(m.Name() + e.startedAt.Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.stamps.load(m), e.losses.load(m), e.loadRequests()); err != nil {
 		return err
