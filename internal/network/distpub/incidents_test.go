@@ -427,17 +427,24 @@ func TestUnusableDeadLetterQueueDoesNotHoldUpAnUnknownMember(t *testing.T) {
 
 // Without its state queue the host begins an epoch, although no parent has changed.
 func TestLostStateCastsNoDoubtOnAKnownMember(t *testing.T) {
-	testnet.Simulate(t, func(t *testing.T) {
-		host, _, a, b := hostedCluster(t)
-		host.MQSC("ALTER QLOCAL(%s) GET(DISABLED)", pubs)
-		a.publish("N/1", "x")
-		host.WaitDepth(pubs, 1)
-		host.MQSC("DELETE QLOCAL(SYSTEM.HIERARCHY.STATE) PURGE")
-		host.Restart()
-		host.MQSC("DEFINE QLOCAL(SYSTEM.HIERARCHY.STATE) DEFPSIST(YES)\nALTER QMGR PSMODE(ENABLED)\nALTER QLOCAL(%s) GET(ENABLED)", pubs)
-		b.expect("LQ", "x")
-		time.Sleep(time.Second)
-		host.expect("DLQ")
-		reportsNothing(host)
-	})
+	for name, restart := range map[string]func(node){
+		"restarted": func(n node) { n.Restart() },
+		"restored":  func(n node) { n.BackUp()() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				host, _, a, b := hostedCluster(t)
+				host.MQSC("ALTER QLOCAL(%s) GET(DISABLED)", pubs)
+				a.publish("N/1", "x")
+				host.WaitDepth(pubs, 1)
+				host.MQSC("DELETE QLOCAL(SYSTEM.HIERARCHY.STATE) PURGE")
+				restart(host)
+				host.MQSC("DEFINE QLOCAL(SYSTEM.HIERARCHY.STATE) DEFPSIST(YES)\nALTER QMGR PSMODE(ENABLED)\nALTER QLOCAL(%s) GET(ENABLED)", pubs)
+				b.expect("LQ", "x")
+				time.Sleep(time.Second)
+				host.expect("DLQ")
+				reportsNothing(host)
+			})
+		})
+	}
 }

@@ -81,6 +81,9 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	mark, marked := backup.ReadMark(e.dir)
 	usedByAnotherInstance := !mark.Time.IsZero() && stored.RestoredAt.After(mark.Time)
 	if marked && !usedByAnotherInstance {
+		if e.directory != nil {
+			e.readClusters() // first, so that the members count as known if the state is lost
+		}
 		_ = e.loadState(ctx) // maintainRelations repeats and reports a failure
 		inBackup := recovery.State{Recovery: stored, Original: e.recovery.Original}
 		err = e.storeRecovery(ctx, inBackup.AfterRestore(restoreOf(mark.Mode), e.sharesTopics(), e.recoveryFacts()))
