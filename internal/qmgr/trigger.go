@@ -67,21 +67,25 @@ func (q *Queue) triggers(how int32, now time.Time) bool {
 
 // changeOwn changes attributes of a queue as a consequence of what happened on it. With wait it is done on return.
 func (m *Manager) changeOwn(q *Queue, wait bool, values attrvalue.Values) {
-	change := func() {
-		if q.isDead() {
-			return
-		}
-		if err := m.changeQueue(context.Background(), auth.Identity{}, q.obj.Name, values); err != nil {
-			m.opt.Log.Warn().Err(err).Str("queue", q.obj.Name).
-				Msg("an attribute could not be changed after an event")
-			q.under(func() { q.use().watch.disarmed = false })
-		}
-	}
 	if wait {
-		change()
+		m.tryChange(q, values)
 		return
 	}
-	m.wg.Go(change)
+	m.wg.Go(func() { m.tryChange(q, values) })
+}
+
+// tryChange does the work of changeOwn, and reports whether the change was made. It logs a failure.
+func (m *Manager) tryChange(q *Queue, values attrvalue.Values) bool {
+	if q.isDead() {
+		return false
+	}
+	err := m.changeQueue(context.Background(), auth.Identity{}, q.obj.Name, values)
+	if err != nil {
+		m.opt.Log.Warn().Err(err).Str("queue", q.obj.Name).
+			Msg("an attribute could not be changed after an event")
+		q.under(func() { q.use().watch.disarmed = false })
+	}
+	return err == nil
 }
 
 // triggerMessage makes the trigger message of a queue, or says what is wrong with its process or initiation queue.
@@ -176,8 +180,8 @@ func (m *Manager) unfire(u *uow, list []*firing) {
 // rearm switches TRIGTYPE(DEPTH) on again. If that cannot be stored, it puts the trigger message after all, because the application that
 // it starts must switch triggering on.
 func (m *Manager) rearm(f *firing) {
-	m.changeOwn(f.q, true, attrvalue.Values{"TRIGGER": "YES"})
-	if f.q.cfg.Load().watch.trigger == mqi.MQTT_NONE && !f.q.isDead() {
+	changed := m.tryChange(f.q, attrvalue.Values{"TRIGGER": "YES"}) // other messages may trigger at once, and switch it off again
+	if !changed && f.q.cfg.Load().watch.trigger == mqi.MQTT_NONE && !f.q.isDead() {
 		m.fireAlone([]*firing{f})
 	}
 }

@@ -124,3 +124,21 @@ func TestTriggerDepthThatCannotBeSwitchedOnAgain(t *testing.T) {
 	wantRC(t, r.app.Put(bg, r.a, &md, &pmo, []byte("x")), mqi.MQRC_Q_SPACE_NOT_AVAILABLE)
 	r.want(1, "only the triggered application can switch it on")
 }
+
+// Another application's put reaches TRIGDPTH while the refused one is being stored.
+func TestTriggerDepthRefusedBesideAnotherPut(t *testing.T) {
+	r := newTrigRig(t, "TRIGTYPE", "DEPTH", "TRIGDPTH", "1")
+	other := r.connect()
+	a := r.openQ(other, "A", mqi.MQOO_OUTPUT)
+	_, err := tryPut(r.app, r.a, strings.Repeat("x", 100_000), mqi.MQPMO_SYNCPOINT)
+	wantRC(t, err, 0)
+	r.put(other, a, "small", 0)
+	r.fault.fail = func(tx *store.Tx) error {
+		if tx.Bytes() > 50_000 {
+			return store.ErrFull
+		}
+		return nil
+	}
+	wantRC(t, r.app.Commit(bg), mqi.MQRC_BACKED_OUT)
+	r.want(1, "for the other application's message")
+}
