@@ -100,7 +100,7 @@ func (v *volatile) worthKeeping(messages []keptMessage, file vfs.File) bool {
 // verifies them and compacts the file.
 func (s *logStore) keepSpillFile(messages []keptMessage, file vfs.File) bool {
 	v := s.vol
-	if !v.worthKeeping(messages, file) || s.requireFormat(formatKeptSpill) != nil {
+	if s.requireFormat(formatKeptSpill) != nil {
 		return false
 	}
 	v.mu.RLock()
@@ -116,6 +116,16 @@ func (s *logStore) keepSpillFile(messages []keptMessage, file vfs.File) bool {
 		return false
 	}
 	return s.opt.FS.Rename(name, keptSpillPath(s.opt.Dir)) == nil // the directory is synced with the kept file
+}
+
+// allocateReferences reports false if the disk has no space for that many references. A copy needs none, because the spill file shrinks.
+func (w *keptWriter) allocateReferences(n int) bool {
+	needs := w.off + int64(n)*(keptHeaderLen+spillRefLen) + keptHeaderLen
+	has, err := w.f.Size()
+	if err == nil && needs > has {
+		err = w.withSpace(func() error { return w.f.Allocate(has, needs-has) })
+	}
+	return !isFull(err)
 }
 
 // addReferences writes a record for each message that stays in kept.spill.

@@ -44,24 +44,39 @@ func (s *logStore) takeKept() error {
 	if err != nil {
 		return err
 	}
-	load := s.vol.loadAsExtent
+	load, consume := s.vol.loadAsExtent, s.spill.adoptKept
 	if inPlace {
-		load = (&inPlaceLoader{vol: s.vol}).load
+		load, consume = (&inPlaceLoader{vol: s.vol}).load, s.discardKept
 	} else if info.Size() <= s.vol.limit/4 {
-		load = s.vol.loadToMemory
+		load, consume = s.vol.loadToMemory, s.discardKept
 	}
 	if err := s.loadKept(load); err != nil {
 		return err
 	}
-	if inPlace {
-		err = s.spill.adoptKeptSpill()
-	} else {
-		err = s.spill.adoptKept(info.Size())
-	}
-	if err != nil {
+	if err := consume(info.Size()); err != nil {
 		return fmt.Errorf("store: consume the saved messages: %w", err)
 	}
+	if inPlace {
+		s.spill.adoptKeptSpill()
+	}
+	for _, q := range s.vol.qids() {
+		s.vol.noteRestored(q)
+	}
 	return nil
+}
+
+// discardKept ends the restoration from a kept file to which no extent refers. The next stop needs its space again, and another
+// program could take that at once. So it first allocates as much, and if it cannot, the file itself becomes the next kept file.
+func (s *logStore) discardKept(size int64) error {
+	s.resizeNewKept(pageEnd(size))
+	if s.keptAllocated.Load() >= size {
+		return s.spill.discardKept()
+	}
+	renamed, err := consumeKept(s.opt.FS, s.opt.Dir, newKeptPath(s.opt.Dir))
+	if renamed {
+		s.keptAllocated.Store(size)
+	}
+	return err
 }
 
 // loadKept passes the intact messages to load, and reports the others.
@@ -154,11 +169,8 @@ func (s *spill) useKeptSpill() (found bool, err error) {
 	return true, err
 }
 
-// adoptKeptSpill ends the restoration from kept.spill.
-func (s *spill) adoptKeptSpill() error {
-	if err := s.consumeKept(); err != nil {
-		return err
-	}
+// adoptKeptSpill gives kept.spill the name of the spill file, once the kept file is gone.
+func (s *spill) adoptKeptSpill() {
 	if err := s.fs.Rename(keptSpillPath(s.dir), s.name); err != nil {
 		_ = errors.Join(s.fs.Remove(s.name), s.fs.Remove(keptSpillPath(s.dir))) // otherwise the next start removes them
 		// The old kept file may still have the first name. The next stop must find no file to rename, so that it copies.
@@ -167,7 +179,6 @@ func (s *spill) adoptKeptSpill() error {
 	}
 	s.live++
 	s.release() // frees the file if it has no message
-	return nil
 }
 
 // adoptKept ends the restoration from the kept file, which becomes the spill file if an extent refers to it.
@@ -177,7 +188,7 @@ func (s *spill) adoptKept(size int64) error {
 		return err
 	}
 	f, s.name = vfs.WithSmallExtents(f), filepath.Join(s.dir, spillName)
-	if err := s.consumeKept(); err != nil {
+	if _, err := consumeKept(s.fs, s.dir, s.name); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	if s.live == 0 {
@@ -188,18 +199,29 @@ func (s *spill) adoptKept(size int64) error {
 	return nil
 }
 
-// consumeKept durably gives the kept file the name of the spill file. From then on no crash can bring its messages back.
-func (s *spill) consumeKept() error {
-	kept := keptPath(s.dir)
-	err := s.fs.Rename(kept, s.name)
-	if isFull(err) { // a directory on a full XFS volume may have no space for another name
-		err = s.fs.Remove(kept)
-	}
-	if err != nil {
+// discardKept removes the kept file by way of the spill file's name, so that a failed sync can be undone.
+func (s *spill) discardKept() error {
+	name := filepath.Join(s.dir, spillName)
+	if _, err := consumeKept(s.fs, s.dir, name); err != nil {
 		return err
 	}
-	if err := s.fs.SyncDir(s.dir); err != nil {
-		return errors.Join(err, s.fs.Rename(s.name, kept), s.fs.SyncDir(s.dir))
-	}
+	_ = s.fs.Remove(name) // otherwise the next spill file replaces or truncates it
 	return nil
+}
+
+// consumeKept durably gives the kept file another name, or else removes it. From then on no crash can bring its messages back.
+func consumeKept(fsys vfs.FS, dir, name string) (renamed bool, err error) {
+	kept := keptPath(dir)
+	err = fsys.Rename(kept, name)
+	renamed = err == nil
+	if isFull(err) { // a directory on a full XFS volume may have no space for another name
+		err = fsys.Remove(kept)
+	}
+	if err != nil {
+		return false, err
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return false, errors.Join(err, fsys.Rename(name, kept), fsys.SyncDir(dir))
+	}
+	return renamed, nil
 }

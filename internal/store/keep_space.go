@@ -63,6 +63,13 @@ func (v *volatile) awaitsClass() bool {
 	return false
 }
 
+// holdsSpaceOfLastStop reports whether restored messages need the space that discardKept has left, although measure omits them as yet.
+func (v *volatile) holdsSpaceOfLastStop() bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return !v.replicated && !v.saving && v.awaitsClass()
+}
+
 func (v *volatile) noteRestored(q QID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -169,9 +176,19 @@ func (s *logStore) allocateKept() {
 			needs = min(needs, has)
 		}
 	}
-	if needs == has || 0 < needs && needs < has && has-needs < keptStep || s.failure() != nil {
+	mayShrink := (needs == 0 || has-needs >= keptStep) && !s.vol.holdsSpaceOfLastStop()
+	if needs == has || needs < has && !mayShrink || s.failure() != nil {
 		return
 	}
+	s.resizeNewKept(needs)
+	if needs < has && s.opt.replicated && s.disk.refresh().Available(space.Producer) < has { // a handover is about to ask for it
+		vfs.AwaitFreed(s.opt.Dir)
+	}
+}
+
+// resizeNewKept leaves the size unchanged if the file cannot grow.
+func (s *logStore) resizeNewKept(needs int64) {
+	has := s.keptAllocated.Load()
 	f, err := s.opt.FS.OpenFile(newKeptPath(s.opt.Dir), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return
@@ -183,9 +200,6 @@ func (s *logStore) allocateKept() {
 	}
 	s.keptAllocated.Store(min(has, needs))
 	_ = f.Truncate(min(has, needs))
-	if needs < has && s.opt.replicated && s.disk.refresh().Available(space.Producer) < has { // a handover is about to ask for it
-		vfs.AwaitFreed(s.opt.Dir)
-	}
 }
 
 // ReleaseStopSpace frees what allocateKept holds, for work that the instance cannot go on without.
