@@ -118,9 +118,11 @@ func (s *logStore) keepSpillFile(messages []keptMessage, file vfs.File) bool {
 	return s.opt.FS.Rename(name, keptSpillPath(s.opt.Dir)) == nil // the directory is synced with the kept file
 }
 
-// allocateReferences reports false if the disk has no space for that many references. A copy needs none, because the spill file shrinks.
-func (w *keptWriter) allocateReferences(n int) bool {
-	needs := w.off + int64(n)*(keptHeaderLen+spillRefLen) + keptHeaderLen
+// allocateWithReferences reports false if the disk has no space for that many references and the messages in memory. A copy needs less,
+// because the spill file shrinks.
+func (w *keptWriter) allocateWithReferences(n int) bool {
+	size := w.vol.totalSize()
+	needs := w.off + (size.messages+1)*keptHeaderLen + int64(n)*spillRefLen + size.inMemory
 	has, err := w.f.Size()
 	if err == nil && needs > has {
 		err = w.withSpace(func() error { return w.f.Allocate(has, needs-has) })

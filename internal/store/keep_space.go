@@ -117,6 +117,16 @@ func (v *volatile) count(m *vqueue, size volatileSize, sign int64) {
 	}
 }
 
+// totalSize describes the messages of all queues.
+func (v *volatile) totalSize() (size volatileSize) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for _, m := range v.queues {
+		size.add(m.size, 1)
+	}
+	return size
+}
+
 // stopCost is the space that saving some messages takes. Those in the spill file are moved or stay, so they need only a reference.
 // A replicated store copies them all to the state file, and the next active instance from there to its spill file.
 func (v *volatile) stopCost(s volatileSize) int64 {
@@ -168,6 +178,7 @@ func (v *volatile) messageSize(q QID, s Seq) int64 {
 func (s *logStore) allocateKept() {
 	s.allocating.Lock()
 	defer s.allocating.Unlock()
+	held := s.vol.holdsSpaceOfLastStop() // read first, so that a queue that gets its class meanwhile is not missed
 	has, needs := s.keptAllocated.Load(), pageEnd(s.vol.measure().Stop.Needed)
 	if s.opt.replicated {
 		l := s.disk.refresh()
@@ -176,7 +187,7 @@ func (s *logStore) allocateKept() {
 			needs = min(needs, has)
 		}
 	}
-	mayShrink := (needs == 0 || has-needs >= keptStep) && !s.vol.holdsSpaceOfLastStop()
+	mayShrink := (needs == 0 || has-needs >= keptStep) && !held
 	if needs == has || needs < has && !mayShrink || s.failure() != nil {
 		return
 	}
@@ -185,6 +196,9 @@ func (s *logStore) allocateKept() {
 		vfs.AwaitFreed(s.opt.Dir)
 	}
 }
+
+// beyondNewKept returns what remains of a need that can use the space of the next kept file.
+func (s *logStore) beyondNewKept(needs int64) int64 { return max(needs-s.keptAllocated.Load(), 0) }
 
 // resizeNewKept leaves the size unchanged if the file cannot grow.
 func (s *logStore) resizeNewKept(needs int64) {

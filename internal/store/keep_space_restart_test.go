@@ -2,7 +2,13 @@ package store
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 // Another program takes all free space after a start, and perhaps also before it. The next stop must still save the same messages.
@@ -38,7 +44,9 @@ func TestRestoredMessagesKeepTheirSpace(t *testing.T) {
 					r.s.WillKeep(1, true)
 					r.s.reviewSpace()
 					r.disk.SetRoom(0)
-					r.stop()
+					if inPlace := r.stop(); row.firstInPlace && !inPlace {
+						t.Error("the stop has copied the backlog, although the references fit")
+					}
 				}
 				r.open()
 				m.checkAll()
@@ -65,6 +73,120 @@ func TestSpaceOfRestoredMessagesReturnsOnceTheyAreConsumed(t *testing.T) {
 		info, err := r.disk.Stat(newKeptPath(r.opt.Dir))
 		if err == nil && info.Size() > 0 {
 			t.Errorf("full at the start: %v: kept.new still has %d bytes", fullAtStart, info.Size())
+		}
+	}
+}
+
+// The space of the last puts has not been allocated yet.
+func TestStopCopiesIfReferencesWouldDisplaceMessagesInMemory(t *testing.T) {
+	r := newSpillRig(t, Options{MemoryLimit: 4 << 20, Clock: clock.NewFake(time.Unix(0, 0))})
+	r.ok(r.s.requireFormat(formatKeptSpill))
+	r.s.WillKeep(1, true)
+	m := r.queue(1, 1)
+	m.fill(300, 20<<10)
+	r.s.reviewSpace()
+	m.fill(40_000, 30)
+	r.disk.SetRoom(0)
+	r.stop()
+	r.open()
+	m.checkAll()
+}
+
+func TestUnstashedRecordsCanUseTheirOwnSpace(t *testing.T) {
+	r := newSpillRig(t, Options{MemoryLimit: 64 << 20})
+	for range 100 {
+		r.ok(r.s.Stash([]byte("head"), make([]byte, 80<<10)))
+	}
+	r.ok(r.s.Close(Immediate, keepAll))
+	r.disk.SetRoom(2 << 20)
+	r.open()
+	spilled := 0
+	r.s.Unstash(func(rec Rec, err error) {
+		r.ok(err)
+		_, err = r.s.Spill(rec.Body)
+		r.ok(err)
+		spilled++
+	})
+	if spilled != 100 {
+		t.Errorf("%d of 100 records were restored", spilled)
+	}
+}
+
+func TestConversionsCanUseTheSpaceOfRestoredMessages(t *testing.T) {
+	stopped := func(room int64, change func(*Tx)) Options {
+		r := newSpillRig(t, Options{MemoryLimit: 64 << 20})
+		r.queue(1, 1).fill(400, 20<<10)
+		r.ok(r.commit(change))
+		r.ok(r.s.Close(Immediate, keepAll))
+		r.disk.SetRoom(room)
+		return r.opt
+	}
+	persistent := func(tx *Tx) { tx.Put(3, 1, Rec{Body: []byte("x"), Persistent: true}) }
+	if err := Replicate(stopped(18<<20, persistent), Applied{}); err != nil {
+		t.Errorf("Replicate: %v", err)
+	}
+	saved := func(tx *Tx) {
+		tx.Set(tableSaved, be.AppendUint64(be.AppendUint32(nil, 1), 1000), append(le.AppendUint32(nil, 0), 'x'))
+	}
+	if err := FinishUnreplicate(stopped(4<<20, saved)); err != nil {
+		t.Errorf("FinishUnreplicate: %v", err)
+	}
+}
+
+// newFaultRigAfterAStop has saved its messages durably, and is not running.
+func newFaultRigAfterAStop(t *testing.T) *faultRig {
+	r := newFaultRig(t)
+	r.stopInPlace()
+	r.cutPower(crashfs.None, 0)
+	return r
+}
+
+func TestCrashAtEachStepOfAStartThatCannotAllocate(t *testing.T) {
+	for name, keep := range map[string]crashfs.Keep{"kill": crashfs.All, "power cut": crashfs.None, "torn writes": crashfs.Random} {
+		for step, crashed := 1, true; crashed; step++ {
+			crashed = false
+			t.Run(fmt.Sprint(name, " ", step), func(t *testing.T) {
+				r := newFaultRigAfterAStop(t)
+				isNewKept := func(name string) bool { return name == newKeptPath(r.opt.Dir) }
+				r.disk.Set(&errfs.Rule{Kind: errfs.Allocate, N: 1, Sticky: true, Err: syscall.ENOSPC, Match: isNewKept})
+				r.power.CrashAt(step)
+				started := r.tryOpen() && !r.power.Dead()
+				if crashed = !started; started {
+					r.power.CrashAt(1 << 30)
+					if r.disk.Hits() == 0 {
+						t.Error("the start has not tried to allocate")
+					}
+					r.disk.Set(nil)
+					r.checkRestored(true)
+					return
+				}
+				r.cutPower(keep, step)
+				named, err := exists(r.disk, keptPath(r.opt.Dir))
+				r.ok(err)
+				r.open()
+				r.checkRestored(named)
+			})
+		}
+	}
+}
+
+func TestFailedCallAtEachStepOfAStartOnAFullDisk(t *testing.T) {
+	for _, call := range []errfs.Kind{errfs.SyncDir, errfs.Rename, errfs.Open, errfs.Truncate, errfs.Remove} {
+		for n, hits := 1, 1; hits > 0; n++ {
+			hits = 0
+			t.Run(fmt.Sprint(call, " ", n), func(t *testing.T) {
+				r := newFaultRigAfterAStop(t)
+				r.disk.SetRoom(0)
+				r.disk.Set(&errfs.Rule{Kind: call, N: n, Err: syscall.EIO})
+				started := r.tryOpen()
+				hits = r.disk.Hits()
+				r.disk.Set(nil)
+				r.disk.SetRoom(-1)
+				if !started {
+					r.open()
+				}
+				r.checkRestored(true)
+			})
 		}
 	}
 }

@@ -126,7 +126,7 @@ func (w *keptWriter) writeFile(fsys vfs.FS, dir string, keepSpillFile func([]kep
 	}
 	w.f = vfs.WithSmallExtents(w.f) // it may become the next spill file
 	if err = w.write(0, []byte(keptMagic)); err == nil {
-		inPlace := w.vol.worthKeeping(spilled, spillFile) && w.allocateReferences(len(spilled)) && keepSpillFile(spilled, spillFile)
+		inPlace := w.vol.worthKeeping(spilled, spillFile) && w.allocateWithReferences(len(spilled)) && keepSpillFile(spilled, spillFile)
 		if inPlace {
 			w.addReferences(spilled)
 		} else {

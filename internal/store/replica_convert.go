@@ -147,7 +147,7 @@ func (s *logStore) checkSpaceToConvert(unpinned []fileID) error {
 	}
 	if messages, inMemory := s.vol.stats(); messages > 0 {
 		parts = append(parts, "the saved NPMCLASS(HIGH) messages")
-		cost.Files += int64(inMemory) + savedBatchBytes
+		cost.Files += s.beyondNewKept(int64(inMemory)) + savedBatchBytes
 		cost.Checkpoint = inStateFile(int64(messages), int64(inMemory)+s.vol.measure().Stored)
 	}
 	if len(parts) == 0 {
@@ -235,7 +235,7 @@ func (s *logStore) checkSpaceForKeptFile() error {
 		return nil
 	}
 	messages, inMemory := s.vol.stats() // restored by an earlier attempt
-	size += int64(messages)*keptHeaderLen + int64(inMemory)
+	size += s.beyondNewKept(int64(messages)*keptHeaderLen + int64(inMemory))
 	if err := s.disk.refresh().Check(space.Stop, space.Cost{Files: size + savedBatchBytes}); err != nil {
 		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be converted: %w", err))
 	}

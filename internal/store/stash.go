@@ -41,7 +41,12 @@ func (s *logStore) Stash(head, body []byte) error {
 // Unstash implements Stasher.
 func (s *logStore) Unstash(fn func(Rec, error)) {
 	v, freed := s.vol, int64(0)
-	for _, seq := range v.seqs(StashQID) {
+	seqs := v.seqs(StashQID)
+	if len(seqs) > 0 { // the caller may need the space that the start has allocated for them
+		s.WillKeep(StashQID, false)
+		s.allocateKept()
+	}
+	for _, seq := range seqs {
 		size := v.messageSize(StashQID, seq)
 		membudget.CollectFor(size)
 		rec, _, err := v.read(StashQID, seq)
