@@ -40,8 +40,9 @@ func TestMain(m *testing.M) {
 	os.Exit(testnet.RunWithPrograms(m, &binDir))
 }
 
-// longScripts restart the members of a queue-sharing group many times.
-var longScripts = []string{"group_recovery.txt", "group_return.txt", "security_group.txt", "security_group_rules.txt"}
+// longScripts restart the members of a queue-sharing group many times, wait for timers, or make many keys or messages.
+var longScripts = []string{"group_recovery.txt", "group_removed.txt", "group_return.txt", "key_backups.txt", "npmclass_large.txt",
+	"security_group.txt", "security_group_rules.txt", "users_reload.txt"}
 
 // TestScripts runs what an operator would type: testdata/script.
 func TestScripts(t *testing.T) { runScripts(t, false) }

@@ -16,6 +16,7 @@ import (
 )
 
 func TestCrashWhileRemovingLeaves(t *testing.T) {
+	testtier.Long(t)
 	defer store.SetSmallFiles()()
 	for seed := range uint64(testtier.Rounds(2, 8)) {
 		for commit, interrupted := 1, true; interrupted && !t.Failed(); commit++ {

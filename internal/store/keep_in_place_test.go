@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
@@ -360,6 +361,7 @@ func (r *faultRig) checkRestored(complete bool) {
 }
 
 func TestCrashAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
+	testtier.Long(t)
 	for name, keep := range map[string]crashfs.Keep{"kill": crashfs.All, "power cut": crashfs.None, "torn writes": crashfs.Random} {
 		for step, crashed := 1, true; crashed; step++ {
 			crashed = false
@@ -393,6 +395,7 @@ func TestPowerCutAfterAStopInPlaceLosesNothing(t *testing.T) {
 
 // A stop that reports no error has saved everything durably, and a start that fails has left it saved.
 func TestFailedCallAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
+	testtier.Long(t)
 	full := []errfs.Kind{errfs.Open, errfs.Write, errfs.Allocate, errfs.Truncate, errfs.Rename, errfs.Durable}
 	for _, call := range append(full, errfs.Sync, errfs.SyncDir, errfs.DurableSync, errfs.Remove) {
 		for _, during := range []string{"stop", "start"} {

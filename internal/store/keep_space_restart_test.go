@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
@@ -142,6 +143,7 @@ func newFaultRigAfterAStop(t *testing.T) *faultRig {
 }
 
 func TestCrashAtEachStepOfAStartThatCannotAllocate(t *testing.T) {
+	testtier.Long(t)
 	for name, keep := range map[string]crashfs.Keep{"kill": crashfs.All, "power cut": crashfs.None, "torn writes": crashfs.Random} {
 		for step, crashed := 1, true; crashed; step++ {
 			crashed = false
@@ -171,6 +173,7 @@ func TestCrashAtEachStepOfAStartThatCannotAllocate(t *testing.T) {
 }
 
 func TestFailedCallAtEachStepOfAStartOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	for _, call := range []errfs.Kind{errfs.SyncDir, errfs.Rename, errfs.Open, errfs.Truncate, errfs.Remove} {
 		for n, hits := 1, 1; hits > 0; n++ {
 			hits = 0

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
 // dropPackets makes a connection ignore all that arrives, like a machine that has lost its power.
@@ -28,6 +30,7 @@ func dropPackets(conn net.Conn) error {
 }
 
 func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
+	testtier.Long(t)
 	const limit = 2 * time.Second
 	type connKey struct{}
 	for name, silentAfter := range map[string]string{"request unacknowledged": greetingPath, "awaiting the reply": "/put", "slow": ""} {
@@ -72,6 +75,7 @@ func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
 }
 
 func TestAFullWindowIsNotSilence(t *testing.T) {
+	testtier.Long(t)
 	const limit = time.Second
 	for name, dies := range map[string]bool{"paused": false, "paused and then gone": true} {
 		t.Run(name, func(t *testing.T) {

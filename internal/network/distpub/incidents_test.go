@@ -396,6 +396,7 @@ func moveToUnknownMember(t *testing.T) (hub, leaf, other node, published time.Ti
 }
 
 func TestRetriedDeadLetterReachesAChildThatMovedToAnUnknownMember(t *testing.T) {
+	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
 		hub, leaf, other, published := moveToUnknownMember(t)
 		hub.MQSC("START CHANNEL(C.F1)")
@@ -415,6 +416,7 @@ func TestRetriedDeadLetterReachesAChildThatMovedToAnUnknownMember(t *testing.T) 
 }
 
 func TestUnusableDeadLetterQueueDoesNotHoldUpAnUnknownMember(t *testing.T) {
+	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
 		hub, _, other, _ := moveToUnknownMember(t)
 		hub.MQSC("ALTER QLOCAL(DLQ) PUT(DISABLED)\nALTER QLOCAL(SYSTEM.DEAD.LETTER.QUEUE) PUT(DISABLED)\nSTART CHANNEL(C.F1)")

@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -138,6 +139,7 @@ func loginWithMQTT(s *server, h hello) error {
 }
 
 func TestRefusedLogins(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	stored, err := os.ReadFile(refusalsFile)
 	must(t, err)

@@ -7,12 +7,14 @@ import (
 
 	v5 "github.com/eclipse/paho.golang/packets"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // Publications with QoS 0 that are alike share a header, and their buffers are used again.
 func TestAStreamArrivesIntact(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const count = 3000
 	nth := func(i int) message {

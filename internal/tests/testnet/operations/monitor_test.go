@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/monitor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/tests/authtest"
@@ -158,6 +159,7 @@ START FLOW(F)`)
 }
 
 func TestAlertRulesPassPromtool(t *testing.T) {
+	testtier.Long(t)
 	if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("REQUIRE_PROMTOOL") != "1" {
 		t.Skip("promtool is not installed")
 	}

@@ -356,6 +356,7 @@ func (h *unitHost) appendIni(text string) {
 }
 
 func TestUnitStatusShowsABusyPortUntilTheListenerBinds(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	h := newUnitHost(t)
 	addr := testnet.FreeAddr(t)
@@ -380,6 +381,7 @@ func TestUnitStatusShowsABusyPortUntilTheListenerBinds(t *testing.T) {
 }
 
 func TestUnitStatusShowsABusyAMQPPortUntilTheChannelBinds(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	h := newUnitHost(t)
 	addr := testnet.FreeAddr(t)
