@@ -153,7 +153,9 @@ func (d *disturbance) guesses() bool {
 	changes := w.between(0, d.period, operationNames(hierarchyOperations))
 	rejoins := func(r *disturbance) bool { return r.parents[r.node] != nil }
 	changes = append(changes, d.sinceBackup(recreate).where(rejoins)...)
-	resumesRelation := func(r *disturbance) bool { return slices.ContainsFunc(r.forgotten(), func(l link) bool { return l.child != nil }) }
+	resumesRelation := func(r *disturbance) bool {
+		return slices.ContainsFunc(r.forgotten(), func(l link) bool { return l.child != nil })
+	}
 	changes = append(changes, d.sinceBackup(restore).where(resumesRelation)...)
 	beginsEpoch := func(loss *disturbance) bool { return loss.node.member } // any other with neighbors has a stored epoch
 	changes = append(changes, w.between(0, d.period, []string{loseState}).of(stateQueue).where(beginsEpoch)...)
