@@ -360,18 +360,16 @@ func (r *faultRig) checkRestored(complete bool) {
 	}
 }
 
-func TestCrashAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
-	testtier.Long(t)
+// crashAtEachStep repeats run with a crash at each step in turn, until it reports that the store has started.
+func crashAtEachStep(t *testing.T, newRig func(*testing.T) *faultRig, run func(*faultRig) (started bool)) {
 	for name, keep := range map[string]crashfs.Keep{"kill": crashfs.All, "power cut": crashfs.None, "torn writes": crashfs.Random} {
 		for step, crashed := 1, true; crashed; step++ {
 			crashed = false
 			t.Run(fmt.Sprint(name, " ", step), func(t *testing.T) {
-				r := newFaultRig(t)
+				r := newRig(t)
 				r.power.CrashAt(step)
-				saved := r.s.Close(Immediate, keepAll) == nil && !r.power.Dead()
-				r.opt.MemoryLimit = 2 << 10 // the start writes to kept.spill
-				started := saved && r.tryOpen() && !r.power.Dead()
-				if crashed = !started; started {
+				crashed = !run(r)
+				if !crashed {
 					r.checkRestored(true)
 					return
 				}
@@ -383,6 +381,15 @@ func TestCrashAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestCrashAtEachStepOfAStopInPlaceAndTheNextStart(t *testing.T) {
+	testtier.Long(t)
+	crashAtEachStep(t, newFaultRig, func(r *faultRig) bool {
+		saved := r.s.Close(Immediate, keepAll) == nil && !r.power.Dead()
+		r.opt.MemoryLimit = 2 << 10 // the start writes to kept.spill
+		return saved && r.tryOpen() && !r.power.Dead()
+	})
 }
 
 func TestPowerCutAfterAStopInPlaceLosesNothing(t *testing.T) {

@@ -144,32 +144,19 @@ func newFaultRigAfterAStop(t *testing.T) *faultRig {
 
 func TestCrashAtEachStepOfAStartThatCannotAllocate(t *testing.T) {
 	testtier.Long(t)
-	for name, keep := range map[string]crashfs.Keep{"kill": crashfs.All, "power cut": crashfs.None, "torn writes": crashfs.Random} {
-		for step, crashed := 1, true; crashed; step++ {
-			crashed = false
-			t.Run(fmt.Sprint(name, " ", step), func(t *testing.T) {
-				r := newFaultRigAfterAStop(t)
-				isNewKept := func(name string) bool { return name == newKeptPath(r.opt.Dir) }
-				r.disk.Set(&errfs.Rule{Kind: errfs.Allocate, N: 1, Sticky: true, Err: syscall.ENOSPC, Match: isNewKept})
-				r.power.CrashAt(step)
-				started := r.tryOpen() && !r.power.Dead()
-				if crashed = !started; started {
-					r.power.CrashAt(1 << 30)
-					if r.disk.Hits() == 0 {
-						t.Error("the start has not tried to allocate")
-					}
-					r.disk.Set(nil)
-					r.checkRestored(true)
-					return
-				}
-				r.cutPower(keep, step)
-				named, err := exists(r.disk, keptPath(r.opt.Dir))
-				r.ok(err)
-				r.open()
-				r.checkRestored(named)
-			})
+	crashAtEachStep(t, newFaultRigAfterAStop, func(r *faultRig) bool {
+		isNewKept := func(name string) bool { return name == newKeptPath(r.opt.Dir) }
+		r.disk.Set(&errfs.Rule{Kind: errfs.Allocate, N: 1, Sticky: true, Err: syscall.ENOSPC, Match: isNewKept})
+		started := r.tryOpen() && !r.power.Dead()
+		if started {
+			r.power.CrashAt(1 << 30)
+			if r.disk.Hits() == 0 {
+				r.Error("the start has not tried to allocate")
+			}
+			r.disk.Set(nil)
 		}
-	}
+		return started
+	})
 }
 
 func TestFailedCallAtEachStepOfAStartOnAFullDisk(t *testing.T) {
