@@ -41,6 +41,6 @@ func (up *startup) finishGroupStart() {
 	if len(up.deferred) > 0 {
 		up.group.Go("deferred commands", up.runDeferred)
 	} else {
-		up.configured.Store(true)
+		up.markConfigured()
 	}
 }

@@ -99,7 +99,7 @@ func (up *startup) runDeferred(ctx context.Context) error {
 	for _, f := range up.security.missingRuleFindings() {
 		up.warn(f.Text + ": " + f.Fix[0] + "; " + auth.FailClosedHint)
 	}
-	up.configured.Store(true)
+	up.markConfigured()
 	up.log.Info().Int("commands", len(up.deferred)).Msg("the start-up commands that waited for the group have run")
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
@@ -36,6 +37,12 @@ type startup struct {
 	dev        *dev // nil without --dev
 	deferred   []deferredCommand
 	configured atomic.Bool // the scripts have run, including their deferred commands
+}
+
+// markConfigured follows the last command of the scripts. From then on NPMCLASS(NORMAL) applies to restored messages too.
+func (up *startup) markConfigured() {
+	up.configured.Store(true)
+	qmgr.ReviewStopSpace(up.qm)
 }
 
 // containerConfig returns /etc/mqm if this start stands in for IBM's container image and the directory exists.

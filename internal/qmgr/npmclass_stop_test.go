@@ -35,6 +35,58 @@ func TestSavedMessagesStayUntilTheStartUpScriptsAreComplete(t *testing.T) {
 	wantDepth("SAVED", 0)
 }
 
+// watchedLoad calls loading before the messages are read.
+type watchedLoad struct {
+	store.Store
+	store.Keeper
+	loading func()
+}
+
+func (s watchedLoad) Live(fn func(store.Live) error) error {
+	s.loading()
+	return s.Store.Live(fn)
+}
+
+func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing.T) {
+	const messages = 400
+	r, configured := newSavedRig(t, false), false
+	wantReserved := func(when string, want bool) {
+		t.Helper()
+		if got := r.st.(store.Keeper).Unsaved(); got != want {
+			t.Errorf("%s: space is reserved: %t, want %t", when, got, want)
+		}
+	}
+	r.ok("DEFINE QLOCAL(SAVED) NPMCLASS(HIGH)")
+	h := openFor(t, r.c, "SAVED", mqi.MQOO_OUTPUT)
+	for range messages {
+		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+		wantRC(t, r.c.Put(bg, h, &md, &pmo, make([]byte, 20<<10)), 0)
+	}
+	r.retain("a", "restoring this makes the store return the space that nothing needs")
+	r.opt.Configured = func() bool { return configured }
+	r.restart(store.Immediate)
+	r.ok("DEFINE QLOCAL(SAVED) REPLACE")
+	wantReserved("after the script has replaced the queue", true)
+
+	// The queue is NORMAL at this start, and another program fills the disk before the script has set HIGH again.
+	r.restart(store.Immediate)
+	r.clear("a", "a")
+	r.faults.SetRoom(0)
+	wantRC(t, r.stop(store.Immediate), 0)
+	r.faults.SetRoom(-1)
+	st, err := store.Open(r.store)
+	wantRC(t, err, 0)
+	r.st, r.opt.Store = st, watchedLoad{st, st.(store.Keeper), func() { wantReserved("while the messages are loaded", true) }}
+	r.objRig.open()
+	if got := r.m.Lookup(ClassQueue, "SAVED").Queue.depth(); got != messages {
+		t.Errorf("%d of %d messages have survived", got, messages)
+	}
+
+	configured = true
+	ReviewStopSpace(r.m)
+	wantReserved("after the scripts", false)
+}
+
 func TestStoreReservesSpaceForEachMessageThatAStopMaySave(t *testing.T) {
 	for _, c := range []struct {
 		name, queue, class string

@@ -20,6 +20,7 @@ import (
 type runtime struct {
 	handleSeq atomic.Uint32
 	idSeq     atomic.Uint64
+	loaded    atomic.Bool // the queues have their stored messages
 
 	expire struct {
 		timer clock.Timer
@@ -37,6 +38,8 @@ func (m *Manager) startMessaging() error {
 	if err := m.loadMessages(); err != nil {
 		return err
 	}
+	m.rt.loaded.Store(true)
+	ReviewStopSpace(m)
 	warnOfOversizedQueues(m)
 	m.startExpirer()
 	return nil

@@ -3,11 +3,24 @@ package qmgr
 import "github.com/qmgrd/qmgrd/internal/store"
 
 // promiseStopSpace tells the store whether a shutdown needs disk space for the queue's nonpersistent messages. A delayed message
-// or a stored reply gets its class only at the shutdown, so all of those count.
+// or a stored reply gets its class only at the shutdown, so all of those count. q.mu is held, unless the queue is new.
 func (q *Queue) promiseStopSpace() {
-	if keeper, ok := q.m.opt.Store.(store.Keeper); ok {
-		cfg := q.cfg.Load()
-		keeper.WillKeep(q.qid, !q.dead && (cfg.npmHigh && cfg.deftype != "TEMPDYN" || q.inheritsNPMClass()))
+	keeper, ok := q.m.opt.Store.(store.Keeper)
+	if !ok {
+		return
+	}
+	keep := !q.dead && (q.savesNonpersistent() || q.inheritsNPMClass())
+	if keep || q.m.rt.loaded.Load() { // before that, any queue may have restored messages, whose space the store still holds
+		keeper.WillKeep(q.qid, keep)
+	}
+}
+
+// ReviewStopSpace renews the promises of all queues. Call it when Options.Configured has become true.
+func ReviewStopSpace(m *Manager) {
+	for _, o := range m.catalog.AppendMatching(nil, ClassQueue, "") {
+		if q := o.Queue; q != nil {
+			q.under(q.promiseStopSpace)
+		}
 	}
 }
 
