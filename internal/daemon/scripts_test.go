@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -34,8 +34,11 @@ func TestSpaceOfRestoredMessagesReturnsIfTheScriptsLeaveTheirQueueNormal(t *test
 			t.Error(err)
 		}
 	}()
-	testnet.Eventually(t, "kept.new is empty", func() bool {
+	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		info, err := os.Stat(filepath.Join(paths.Dir(data, "QM1"), "kept.new"))
-		return err == nil && info.Size() == 0
-	})
+		if err == nil && info.Size() == 0 {
+			return
+		}
+	}
+	t.Error("kept.new has not become empty")
 }
