@@ -201,6 +201,9 @@ func (m *Manager) dropDynamic(ctx context.Context, q *Queue) error {
 // setDead makes other handles answer 2052 while a deletion is under way, and takes that back when it failed.
 func (q *Queue) setDead(dead bool) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.dead = dead
-	q.mu.Unlock()
+	if !dead {
+		q.promiseStopSpace()
+	}
 }

@@ -87,6 +87,19 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 	wantReserved("after the scripts", false)
 }
 
+func TestFailedDeletionLeavesTheSpaceReserved(t *testing.T) {
+	r := newPSBoltRig(t)
+	r.ok("DEFINE QLOCAL(Q) NPMCLASS(HIGH)")
+	r.put(r.c, openFor(t, r.c, "Q", mqi.MQOO_OUTPUT), 0)
+	q := r.m.Lookup(ClassQueue, "Q").Queue
+	q.setDead(true)
+	ReviewStopSpace(r.m)
+	q.setDead(false)
+	if !r.st.(store.Keeper).Unsaved() {
+		t.Error("no space is reserved")
+	}
+}
+
 func TestStoreReservesSpaceForEachMessageThatAStopMaySave(t *testing.T) {
 	for _, c := range []struct {
 		name, queue, class string

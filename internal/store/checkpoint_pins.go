@@ -296,7 +296,7 @@ func (s *logStore) unpinFiles(files []fileID) error {
 	for _, q := range s.vol.qids() {
 		unpin = s.unpinWithinSpace
 		s.WillKeep(q, true)
-		defer s.WillKeep(q, false)
+		defer s.forgetClass(q)
 	}
 	for _, id := range files {
 		bodies, err := s.state.bodiesIn(id)

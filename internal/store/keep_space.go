@@ -76,6 +76,14 @@ func (v *volatile) noteRestored(q QID) {
 	v.restored[q] = true
 }
 
+// forgetClass undoes WillKeep for restored messages, which go on holding the space of the last stop.
+func (s *logStore) forgetClass(q QID) {
+	s.allocating.Lock()
+	defer s.allocating.Unlock()
+	s.WillKeep(q, false)
+	s.vol.noteRestored(q)
+}
+
 // CanKeep implements Keeper.
 func (s *logStore) CanKeep() error {
 	if stop := s.disk.refresh().Disk().Stop; stop.Needed <= stop.Allocated {

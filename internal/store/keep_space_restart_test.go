@@ -134,6 +134,33 @@ func TestConversionsCanUseTheSpaceOfRestoredMessages(t *testing.T) {
 	}
 }
 
+func TestConversionCanUseTheSpaceOfConsumedMessages(t *testing.T) {
+	r := newSpillRig(t, Options{MemoryLimit: 1 << 20})
+	r.ok(r.s.requireFormat(formatKeptSpill))
+	m := r.queue(1, 1)
+	m.fill(600, 60<<10)
+	for range 270 {
+		m.get(0)
+	}
+	r.stopInPlace()
+	r.disk.SetRoom(32 << 20)
+	r.ok(Replicate(r.opt, Applied{}))
+}
+
+func TestFailedConversionKeepsTheSpaceOfRestoredMessages(t *testing.T) {
+	r := newSpillRig(t, Options{MemoryLimit: 64 << 20})
+	m := r.queue(1, 1)
+	m.fill(400, 20<<10)
+	r.restart()
+	_, err := r.s.prepareStateFile(false)
+	r.ok(err)
+	r.s.reviewSpace()
+	r.disk.SetRoom(0)
+	r.stop()
+	r.open()
+	m.checkAll()
+}
+
 // newFaultRigAfterAStop has saved its messages durably, and is not running.
 func newFaultRigAfterAStop(t *testing.T) *faultRig {
 	r := newFaultRig(t)

@@ -101,6 +101,7 @@ func (s *logStore) prepareStateFile(mayPin bool) (pinned bool, err error) {
 	stays := func(id fileID) bool { return mayPin && id.seg != segBig } // a replicated store has no big files
 	pinned = slices.ContainsFunc(files, stays)
 	files = slices.DeleteFunc(files, stays)
+	s.vol.trimSpill() // a stop in place leaves the space of consumed messages allocated
 	if err := s.checkSpaceToConvert(files); err != nil {
 		return false, err
 	}
