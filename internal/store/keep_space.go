@@ -67,7 +67,7 @@ func (v *volatile) awaitsClass() bool {
 func (v *volatile) holdsSpaceOfLastStop() bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return !v.replicated && !v.saving && v.awaitsClass()
+	return !v.replicated && v.awaitsClass()
 }
 
 func (v *volatile) noteRestored(q QID) {

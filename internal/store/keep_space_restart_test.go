@@ -113,7 +113,7 @@ func TestUnstashedRecordsCanUseTheirOwnSpace(t *testing.T) {
 	}
 }
 
-func TestConversionsCanUseTheSpaceOfRestoredMessages(t *testing.T) {
+func TestConversionsCountTheSpaceOfRestoredMessages(t *testing.T) {
 	stopped := func(room int64, change func(*Tx)) Options {
 		r := newSpillRig(t, Options{MemoryLimit: 64 << 20})
 		r.queue(1, 1).fill(400, 20<<10)
@@ -123,7 +123,10 @@ func TestConversionsCanUseTheSpaceOfRestoredMessages(t *testing.T) {
 		return r.opt
 	}
 	persistent := func(tx *Tx) { tx.Put(3, 1, Rec{Body: []byte("x"), Persistent: true}) }
-	if err := Replicate(stopped(18<<20, persistent), Applied{}); err != nil {
+	if err := Replicate(stopped(18<<20, persistent), Applied{}); !isFull(err) {
+		t.Errorf("Replicate without the space to undo it: %v", err)
+	}
+	if err := Replicate(stopped(26<<20, persistent), Applied{}); err != nil {
 		t.Errorf("Replicate: %v", err)
 	}
 	saved := func(tx *Tx) {
@@ -147,18 +150,45 @@ func TestConversionCanUseTheSpaceOfConsumedMessages(t *testing.T) {
 	r.ok(Replicate(r.opt, Applied{}))
 }
 
+// Another program fills the disk between two steps of replicate.
 func TestFailedConversionKeepsTheSpaceOfRestoredMessages(t *testing.T) {
-	r := newSpillRig(t, Options{MemoryLimit: 64 << 20})
-	m := r.queue(1, 1)
-	m.fill(400, 20<<10)
-	r.restart()
-	_, err := r.s.prepareStateFile(false)
-	r.ok(err)
-	r.s.reviewSpace()
-	r.disk.SetRoom(0)
-	r.stop()
-	r.open()
-	m.checkAll()
+	for _, row := range []struct {
+		name    string
+		memory  int64
+		inPlace bool
+	}{{"all in memory", 64 << 20, false}, {"some in memory and some in place", 4 << 20, true}} {
+		for _, batches := range []int{0, 1, 5} {
+			t.Run(fmt.Sprint(row.name, ", after batch ", batches), func(t *testing.T) {
+				r := newSpillRig(t, Options{MemoryLimit: row.memory})
+				r.ok(r.s.requireFormat(formatKeptSpill))
+				m := r.queue(1, 1)
+				m.fill(400, 20<<10)
+				if inPlace := r.stop(); inPlace != row.inPlace {
+					t.Fatalf("stopped in place: %t", inPlace)
+				}
+				r.open()
+				_, err := r.s.prepareStateFile(false)
+				r.ok(err)
+				r.s.reviewSpace()
+				saved := 0
+				err = r.s.saveMessages(everyQueue, func(tx *Tx) error {
+					if saved == batches {
+						r.disk.SetRoom(0)
+					}
+					saved++
+					return r.s.Commit(t.Context(), tx)
+				})
+				if !isFull(err) {
+					t.Fatalf("saving has ended with %v", err)
+				}
+				_ = r.s.clearSaved() // it may lack space too
+				r.stop()
+				r.disk.SetRoom(-1)
+				r.open()
+				m.checkAll()
+			})
+		}
+	}
 }
 
 // newFaultRigAfterAStop has saved its messages durably, and is not running.

@@ -12,7 +12,8 @@ import (
 )
 
 // Conversion between an ordinary store and a replicated one. Both directions can be repeated after a crash: the format file
-// changes when the state file has everything and the log has nothing after the checkpoint.
+// changes when the state file has everything and the log has nothing after the checkpoint. Like any crash, that can lose
+// nonpersistent messages.
 
 // Kind says what a directory holds.
 type Kind uint8
@@ -148,7 +149,7 @@ func (s *logStore) checkSpaceToConvert(unpinned []fileID) error {
 	}
 	if messages, inMemory := s.vol.stats(); messages > 0 {
 		parts = append(parts, "the saved NPMCLASS(HIGH) messages")
-		cost.Files += s.beyondNewKept(int64(inMemory)) + savedBatchBytes
+		cost.Files += int64(inMemory) + savedBatchBytes // kept.new stays allocated, because a conversion that fails saves them there
 		cost.Checkpoint = inStateFile(int64(messages), int64(inMemory)+s.vol.measure().Stored)
 	}
 	if len(parts) == 0 {

@@ -25,7 +25,7 @@ const (
 func (s *logStore) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 	queues := s.queuesToKeep(keep)
 	s.vol.dropAllBut(queues)
-	s.allocateKept() // frees its space
+	s.allocateKept() // frees its space for a handover
 	t, unread, buf := &Tx{}, &KeepError{}, make([]byte, copyBuffer)
 	for _, q := range queues {
 		for _, seq := range s.vol.seqs(q) {
