@@ -149,6 +149,14 @@ func (e *Engine) repairRestored() {
 	}
 }
 
+// repairResumed repairs the link to a forgotten child, whose replay was discarded if it overtook the child's request to join.
+// During a hold nothing is discarded, and its end repairs all links.
+func (e *Engine) repairResumed(child pubsub.Peer) {
+	if e.links[child] != nil && !e.holding() {
+		e.repairLinks(e.newRequest(), func(peer pubsub.Peer) bool { return peer == child })
+	}
+}
+
 // replayNetwork implements replay.Network.
 type replayNetwork struct{ e *Engine }
 
