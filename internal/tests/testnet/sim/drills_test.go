@@ -229,6 +229,9 @@ func (a action) restoreBesideSmallQueue() {
 		lack = pick(a.rand, tooShallow, tooShallow, tooShallow, tooShallow, tooNarrow, inhibited)
 	}
 	n.insist(alter + lack.cause)
+	if w.shape.route == "TOPICHOST" && n.member && !n.topicHost && !publisher.member {
+		r.relayed = publisher
+	}
 	r.crowd(publisher, silent, lack)
 	w.reach(waitedForRoom, !r.hold && n.depth(publicationQueue) > 0)
 	switch choice := a.rand.IntN(3); {

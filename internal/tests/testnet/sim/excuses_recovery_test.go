@@ -117,5 +117,7 @@ func (v violation) lostForLackOfRoom() bool {
 // skippedAfterTimeout reports whether the subscriber stayed silent and without room until the hold timed out. A received publication
 // without another destination may use the whole transmission queue, so it does not count.
 func (v violation) skippedAfterTimeout() bool {
-	return v.inTransit(restore).on(v.message.sender).where(func(d *disturbance) bool { return d.roomAt.IsZero() }).exist()
+	return v.inTransit(restore).where(func(d *disturbance) bool {
+		return (d.node == v.message.sender || d.relayed == v.message.sender) && d.roomAt.IsZero()
+	}).exist()
 }

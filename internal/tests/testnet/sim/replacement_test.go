@@ -35,6 +35,7 @@ type replacement struct {
 	reported  map[*node]time.Time // when a publisher first found the proxy subscriptions between the two in place
 
 	unaware bool      // the first neighbor to be heard has missed a join since the backup
+	relayed *node     // a publisher whose publications also go on to a topic host
 	roomAt  time.Time // when the operator made room for a silent neighbor's copies
 }
 
