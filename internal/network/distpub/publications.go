@@ -140,6 +140,9 @@ func (a *arrival) receive(ctx context.Context) error {
 	v := a.e.view.Load()
 	admission := v.Admit(live{a.e}, a.routed)
 	a.e.reportNotes(v, admission.Notes)
+	if admission.Action == routing.DiscardRedundant && a.routed.Replay {
+		a.e.askAgain(a.Sender())
+	}
 	if admission.Action != routing.Deliver {
 		return a.refuse(admission)
 	}

@@ -208,9 +208,6 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 
 // receiveRelation applies and confirms a relationship message, unless a later one has overtaken it.
 func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
-	if d.Relation.Resumed && e.links[d.Sender()] == nil {
-		defer e.repairResumed(d.Sender())
-	}
 	apply := func() error { return e.applyRelation(ctx, d) }
 	order := &e.exchanges.with(d.Sender()).relation
 	if e.recovery.AwaitsAnswer(d.From) && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {

@@ -106,7 +106,10 @@ func (e *Engine) repairLinks(request proxysub.ReplayRequest, chosen func(pubsub.
 func (e *Engine) askForReplay(peer pubsub.Peer, request proxysub.ReplayRequest) {
 	request.Spread = request.Spread || e.repairs.unconfirmed[peer].Spread
 	e.repairs.unconfirmed[peer] = request
-	e.links[peer].Resend()
+	if l := e.links[peer]; l != nil { // a new link begins with a snapshot
+		l.Resend()
+		e.pending.schedule()
+	}
 	value, _ := json.Marshal(request) // plain data always encodes
 	e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(requestKey, peer), Value: value})
 }
@@ -149,12 +152,16 @@ func (e *Engine) repairRestored() {
 	}
 }
 
-// repairResumed repairs the link to a forgotten child, whose replay was discarded if it overtook the child's request to join.
-// During a hold nothing is discarded, and its end repairs all links.
-func (e *Engine) repairResumed(child pubsub.Peer) {
-	if e.links[child] != nil && !e.holding() {
-		e.repairLinks(e.newRequest(), func(peer pubsub.Peer) bool { return peer == child })
+// askAgain is for the sender of a discarded replay. It may be a forgotten neighbor, whose replay has overtaken its relationship
+// message. The request is stored before the replay is removed, and waits for a link.
+func (e *Engine) askAgain(sender pubsub.Peer) {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	if sender.QMgr == e.relations.state.Candidate() { // its next replay would be discarded too; the switch asks it
+		return
 	}
+	e.exchanges.with(sender) // so that pruneExchanges limits these requests
+	e.askForReplay(sender, e.newRequest())
 }
 
 // replayNetwork implements replay.Network.

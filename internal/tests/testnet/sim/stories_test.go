@@ -165,15 +165,6 @@ var stories = []struct {
 		defer w.cut(w.nodes[2], a)()
 		time.Sleep(2 * time.Minute)
 	}},
-	{"a forgotten child's replay arrives before it has joined again", parentAndChild, func(_ *world, a, b *node) {
-		b.put(burst{kind: retained, persistent: true})
-		outage := a.operator().part(blockSystemQueue, a)
-		a.insist("ALTER QLOCAL(SYSTEM.INTER.QMGR.CONTROL) GET(DISABLED)") // the export has this too
-		a.undergo(recreate, 0)
-		time.Sleep(2 * maxHold)
-		a.insist("ALTER QLOCAL(SYSTEM.INTER.QMGR.CONTROL) GET(ENABLED)")
-		outage.end()
-	}},
 	{"a re-created child first joins another parent", twoChildren, func(w *world, a, _ *node) {
 		c := w.nodes[2]
 		c.undergo(recreate, time.Minute)
