@@ -82,9 +82,15 @@ func (e *Engine) loadRequests() error {
 	renewed := e.newRequest()
 	for peer, stored := range e.repairs.unconfirmed {
 		renewed.Spread = stored.Spread
-		e.repairs.unconfirmed[peer] = renewed
+		e.noteRequest(peer, renewed)
 	}
 	return err
+}
+
+// noteRequest gives the peer an exchange, so that pruneExchanges also limits the requests for peers without a link.
+func (e *Engine) noteRequest(peer pubsub.Peer, request proxysub.ReplayRequest) {
+	e.exchanges.with(peer)
+	e.repairs.unconfirmed[peer] = request
 }
 
 // repairLinks replays the retained publications in both directions of some links.
@@ -105,10 +111,9 @@ func (e *Engine) repairLinks(request proxysub.ReplayRequest, chosen func(pubsub.
 // askForReplay makes a snapshot due that carries a request.
 func (e *Engine) askForReplay(peer pubsub.Peer, request proxysub.ReplayRequest) {
 	request.Spread = request.Spread || e.repairs.unconfirmed[peer].Spread
-	e.repairs.unconfirmed[peer] = request
+	e.noteRequest(peer, request)
 	if l := e.links[peer]; l != nil { // a new link begins with a snapshot
 		l.Resend()
-		e.pending.schedule()
 	}
 	value, _ := json.Marshal(request) // plain data always encodes
 	e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(requestKey, peer), Value: value})
@@ -160,8 +165,8 @@ func (e *Engine) askAgain(sender pubsub.Peer) {
 	if sender.QMgr == e.relations.state.Candidate() { // its next replay would be discarded too; the switch asks it
 		return
 	}
-	e.exchanges.with(sender) // so that pruneExchanges limits these requests
 	e.askForReplay(sender, e.newRequest())
+	e.pending.schedule()
 }
 
 // replayNetwork implements replay.Network.
