@@ -34,15 +34,17 @@ func (t *trial) npmClassJMS() error {
 		return err
 	}
 	t.cleanup(j.stop)
-	single, inUnits := t.items, 2*t.items
-	if err := cmp.Or(j.transfer(inUnits, jmsUnit), j.transfer(single/4, 0)); err != nil {
+	singly := func() error { return j.transfer(t.items, 0) }
+	inUnits := func() error { return j.transfer(t.items, jmsUnit) }
+	// The warm-up is as long as the sample: the rate is not steady while the JVM still compiles.
+	if err := cmp.Or(singly(), inUnits()); err != nil {
 		return fmt.Errorf("warm-up: %w", err)
 	}
 	empty := func() error { return exactly(0, c.depth("IN")) }
-	if err := t.timed(jmsSingleRow, single, func() error { return j.transfer(single, 0) }, empty); err != nil {
+	if err := t.timed(jmsSingleRow, t.items, singly, empty); err != nil {
 		return err
 	}
-	return t.timed(jmsUnitsRow, inUnits, func() error { return j.transfer(inUnits, jmsUnit) }, empty)
+	return t.timed(jmsUnitsRow, t.items, inUnits, empty)
 }
 
 // transfer has qmgrd.load.HighPersistence send and receive n messages, in transactions unless unit is 0.

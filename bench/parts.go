@@ -57,7 +57,7 @@ var parts = []part{
 	{streamedPart, 1_000_000, (*trial).npmClassRate, []string{withNormalClass, withPersistence}},
 	{"npmclass-restart", 1_000_000, (*trial).npmClassRestart, []string{withPersistence, withoutSyncs}},
 	{"npmclass-stop", 32_000, (*trial).npmClassStop, []string{withPersistence}},
-	{jmsPart, 10_000, (*trial).npmClassJMS, []string{withPersistence}},
+	{jmsPart, 25_000, (*trial).npmClassJMS, []string{withPersistence}},
 	{"late-consumer", 1_700_000, (*trial).lateConsumer, []string{withPunctualConsumer}},
 	{"slow-consumer", 500_000, (*trial).slowConsumers, nil},
 	{"large-backlog", 300, (*trial).largeBacklogs, []string{"nats"}},
@@ -66,7 +66,7 @@ var parts = []part{
 	{"two-hops-idle", 200, (*trial).twoHopsIdle, []string{viaChannels}},
 	{"hub", 5000, (*trial).hub, []string{"nats", "rabbit-quorum"}},
 	{"igq", 20_000, (*trial).intraGroup, []string{viaChannels, directOff}},
-	{"aggregation", 5000, (*trial).aggregation, []string{"camel"}},
+	{"aggregation", 20_000, (*trial).aggregation, []string{"camel"}},
 }
 
 // selectParts returns the named parts, each with those of its peers that are to run. No peer names select all.
