@@ -1,8 +1,10 @@
 package distpub
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +25,9 @@ const (
 // exchange is the record of one queue manager that sends or gets control messages. It outlives their link, because messages of an
 // ended link can still arrive.
 type exchange struct {
-	numbering // the turn guards it
+	// The turn guards these.
+	numbering
+	lastUse uint64 // the value of exchanges.uses at that time
 
 	// Publishers read these without a lock.
 	level       atomic.Pointer[int] // the hierarchy.Level that it last announced; nil if it has announced none, which differs from 0
@@ -52,6 +56,7 @@ type received struct {
 type exchanges struct {
 	byPeer sync.Map
 	count  int
+	uses   uint64
 }
 
 // find returns nil for an unknown peer.
@@ -69,6 +74,14 @@ func (t *exchanges) with(peer pubsub.Peer) *exchange {
 		t.byPeer.Store(peer, x)
 		t.count++
 	}
+	return x
+}
+
+// use is like with, and makes the exchange the last to be pruned.
+func (t *exchanges) use(peer pubsub.Peer) *exchange {
+	x := t.with(peer)
+	t.uses++
+	x.lastUse = t.uses
 	return x
 }
 
@@ -142,20 +155,32 @@ func (e *Engine) loadExchanges() error {
 
 // storeReceived records what has been applied, in the unit of work that removes a control message.
 func (e *Engine) storeReceived(d delivery) error {
-	x := e.exchanges.with(d.Sender())
+	x := e.exchanges.use(d.Sender())
 	r := received{x.relation.Seen, x.receiver.Stored(), e.exchanges.levelOf(d.Sender()), e.exchanges.incarnationOf(d.Sender())}
 	value, _ := json.Marshal(r) // numbers always encode
 	return d.conn.SetState(store.TableMeta, memberKey(receivedKey, d.Sender()), value)
 }
 
-func (e *Engine) pruneExchanges(ctx context.Context) error {
+// surplusPeers returns the peers without a link that exceed maxFormerPeers: those whose exchanges were used longest ago.
+func (e *Engine) surplusPeers() []pubsub.Peer {
+	surplus := e.exchanges.count - len(e.links) - maxFormerPeers
+	if surplus <= 0 {
+		return nil
+	}
+	var former []pubsub.Peer
 	for peer := range e.exchanges.all {
-		if e.exchanges.count <= len(e.links)+maxFormerPeers {
-			break
+		if e.links[peer] == nil {
+			former = append(former, peer)
 		}
-		if e.links[peer] != nil {
-			continue
-		}
+	}
+	slices.SortFunc(former, func(a, b pubsub.Peer) int {
+		return cmp.Compare(e.exchanges.find(a).lastUse, e.exchanges.find(b).lastUse)
+	})
+	return former[:surplus]
+}
+
+func (e *Engine) pruneExchanges(ctx context.Context) error {
+	for _, peer := range e.surplusPeers() {
 		if err := e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(receivedKey, peer)}).Wait(ctx); err != nil {
 			return err
 		}

@@ -31,15 +31,20 @@ func TestRequestsForTheReplaysOfStrangersAreLimited(t *testing.T) {
 				w.deliver(replay)
 			}
 			w.settle()
-			stored := 0
+			stored := map[string]bool{}
 			must(w, b.store.Range(store.TableMeta, nil, nil, func(key, _ []byte) error {
-				if bytes.HasPrefix(key, []byte("pubsub.1.request ")) {
-					stored++
+				if peer, found := bytes.CutPrefix(key, []byte("pubsub.1.request ")); found {
+					stored[string(bytes.TrimSpace(peer))] = true
 				}
 				return nil
 			}))
-			if stored != limit {
-				w.Errorf("run %d: %d requests are stored, want %d", run, stored, limit)
+			if len(stored) != limit {
+				w.Errorf("run %d: %d requests are stored, want %d", run, len(stored), limit)
+			}
+			for i := strangers - limit; i < strangers; i++ {
+				if name := fmt.Sprint("RUN", run, ".", i); !stored[name] {
+					w.Fatalf("the request for %s was dropped instead of an older one", name)
+				}
 			}
 			b.crash()
 			w.settle()
