@@ -160,13 +160,22 @@ func (c *chaos) endRound() {
 	}
 	for _, n := range c.nodes {
 		for i := n.Depth("DLQ"); i > 0 && len(c.moved) > 0; i-- {
-			n.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION) // it crossed a relation that had ended
+			n.expectDeadLetter(pubs, c.deadLetterReasons()...)
 		}
 		n.expect("DLQ")
 		wantReason(c.t, n.tryPublish("unwanted", persistent("x"), mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED), mqi.MQRC_NO_SUBS_MATCHED)
 	}
 	c.subs = slices.DeleteFunc(c.subs, func(s *subscriber) bool { return s.deleted })
 	c.published, c.moved = nil, map[int]bool{}
+}
+
+// deadLetterReasons lists those that the moves of this round explain.
+func (c *chaos) deadLetterReasons() []int32 {
+	reasons := []int32{mqi.MQRC_NO_SUBSCRIPTION} // it crossed a relation that had ended
+	if len(c.moved) > 1 {
+		reasons = append(reasons, mqi.MQRC_LOOPING_PUBLICATION) // overlapping moves formed a temporary loop
+	}
+	return reasons
 }
 
 func (c *chaos) awaitRoutes() {

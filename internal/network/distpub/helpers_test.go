@@ -199,13 +199,13 @@ func (n node) expect(queue string, texts ...string) {
 }
 
 // expectDeadLetter takes the next dead letter and returns the message after its header.
-func (n node) expectDeadLetter(queue string, reason int32) []byte {
+func (n node) expectDeadLetter(queue string, reasons ...int32) []byte {
 	n.t.Helper()
 	m := n.Get("DLQ")
 	h, rest, err := mqi.ParseDLH(m.Body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID})
 	must(n.t, err)
-	if h.DestQName != queue || h.Reason != reason {
-		n.t.Fatalf("dead letter for %s with reason %d, want %s and %d", h.DestQName, h.Reason, queue, reason)
+	if h.DestQName != queue || !slices.Contains(reasons, h.Reason) {
+		n.t.Fatalf("dead letter for %s with reason %d, want %s and %d", h.DestQName, h.Reason, queue, reasons)
 	}
 	return rest
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // star starts HUB and its children A and B.
@@ -172,8 +173,8 @@ func TestProxyIsShownAsSuchAndReturnsAfterItsDeletion(t *testing.T) {
 	})
 }
 
-// The relations form the loop A, D, C, B, although the PARENT attributes never do.
-func TestOverlappingMovesDuplicateNothing(t *testing.T) {
+// inTemporaryLoop runs a test in which the relations form the loop A, D, C, B, although the PARENT attributes never do.
+func inTemporaryLoop(t *testing.T, test func(w *simulation, publishOnA func())) {
 	simulate(t, topology{parents: map[string]string{"B": "A", "D": "C"}}, 1, func(w *simulation) {
 		for _, s := range w.sites {
 			s.subscribe("S", "N/1")
@@ -187,18 +188,46 @@ func TestOverlappingMovesDuplicateNothing(t *testing.T) {
 		w.stopped[[2]string{"B", "C"}] = true // so C does not hear of the loop
 		w.sites["A"].mqsc("ALTER QMGR PARENT(D)")
 		w.settle()
-		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
-		must(w, w.sites["A"].conn.Put1(w.Context(), mover.Destination{Topic: "N/1"}.Descriptor(), &md, &pmo, []byte("once")))
-		w.settle()
-		clear(w.stopped)
-		w.settle()
+		test(w, func() {
+			md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+			must(w, w.sites["A"].conn.Put1(w.Context(), mover.Destination{Topic: "N/1"}.Descriptor(), &md, &pmo, []byte("once")))
+			w.settle()
+			clear(w.stopped)
+			w.settle()
+			for name, s := range w.sites {
+				w.equal(name, s.received(), "once")
+			}
+		})
+	})
+}
+
+func TestOverlappingMovesDuplicateNothing(t *testing.T) {
+	inTemporaryLoop(t, func(w *simulation, publishOnA func()) {
+		publishOnA()
 		var findings string
-		for name, s := range w.sites {
-			w.equal(name, s.received(), "once")
+		for _, s := range w.sites {
 			findings += fmt.Sprint(s.engine.Findings(true))
 		}
 		if !strings.Contains(findings, "changes of PARENT have overlapped") {
 			w.Errorf("no finding tells of the loop: %s", findings)
+		}
+	})
+}
+
+func TestPublicationThatCirclesATemporaryLoopIsDeadLettered(t *testing.T) {
+	inTemporaryLoop(t, func(w *simulation, publishOnA func()) {
+		a := w.sites["A"]
+		a.mqsc("DEFINE QLOCAL(DLQ)", "ALTER QMGR DEADQ(DLQ)")
+		w.stopped[[2]string{"A", "B"}] = true // so the copy for D meets no other on its way back to A
+		publishOnA()
+		letters := a.take("DLQ", everything)
+		if len(letters) != 1 {
+			w.Fatalf("A has %d dead letters, want 1", len(letters))
+		}
+		header, _, err := xmitq.ParseDeadLetter(letters[0].Data, letters[0].MD.Encoding)
+		must(w, err)
+		if header.Reason != mqi.MQRC_LOOPING_PUBLICATION {
+			w.Errorf("the dead letter has reason %d", header.Reason)
 		}
 	})
 }
