@@ -27,7 +27,7 @@ const (
 type exchange struct {
 	// The turn guards these.
 	numbering
-	lastUse uint64 // the value of exchanges.uses at that time
+	lastUse uint64 // the value of exchanges.uses at the last call of with
 
 	// Publishers read these without a lock.
 	level       atomic.Pointer[int] // the hierarchy.Level that it last announced; nil if it has announced none, which differs from 0
@@ -66,7 +66,7 @@ func (t *exchanges) find(peer pubsub.Peer) *exchange {
 	return x
 }
 
-// with adds the exchange if the peer is unknown.
+// with adds the exchange if the peer is unknown, and makes it the last to be pruned.
 func (t *exchanges) with(peer pubsub.Peer) *exchange {
 	x := t.find(peer)
 	if x == nil {
@@ -74,12 +74,6 @@ func (t *exchanges) with(peer pubsub.Peer) *exchange {
 		t.byPeer.Store(peer, x)
 		t.count++
 	}
-	return x
-}
-
-// use is like with, and makes the exchange the last to be pruned.
-func (t *exchanges) use(peer pubsub.Peer) *exchange {
-	x := t.with(peer)
 	t.uses++
 	x.lastUse = t.uses
 	return x
@@ -155,13 +149,14 @@ func (e *Engine) loadExchanges() error {
 
 // storeReceived records what has been applied, in the unit of work that removes a control message.
 func (e *Engine) storeReceived(d delivery) error {
-	x := e.exchanges.use(d.Sender())
+	x := e.exchanges.with(d.Sender())
 	r := received{x.relation.Seen, x.receiver.Stored(), e.exchanges.levelOf(d.Sender()), e.exchanges.incarnationOf(d.Sender())}
 	value, _ := json.Marshal(r) // numbers always encode
 	return d.conn.SetState(store.TableMeta, memberKey(receivedKey, d.Sender()), value)
 }
 
 // surplusPeers returns the peers without a link that exceed maxFormerPeers: those whose exchanges were used longest ago.
+// That order is not stored, so a start counts as a use.
 func (e *Engine) surplusPeers() []pubsub.Peer {
 	surplus := e.exchanges.count - len(e.links) - maxFormerPeers
 	if surplus <= 0 {

@@ -89,7 +89,7 @@ func (e *Engine) loadRequests() error {
 
 // noteRequest gives the peer an exchange, so that pruneExchanges also limits the requests for peers without a link.
 func (e *Engine) noteRequest(peer pubsub.Peer, request proxysub.ReplayRequest) {
-	e.exchanges.use(peer)
+	e.exchanges.with(peer)
 	e.repairs.unconfirmed[peer] = request
 }
 
