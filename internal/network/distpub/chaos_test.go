@@ -160,7 +160,7 @@ func (c *chaos) endRound() {
 	}
 	for _, n := range c.nodes {
 		for i := n.Depth("DLQ"); i > 0 && len(c.moved) > 0; i-- {
-			n.expectDeadLetter(pubs, c.deadLetterReasons()...)
+			c.explainDeadLetter(n)
 		}
 		n.expect("DLQ")
 		wantReason(c.t, n.tryPublish("unwanted", persistent("x"), mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED), mqi.MQRC_NO_SUBS_MATCHED)
@@ -169,13 +169,24 @@ func (c *chaos) endRound() {
 	c.published, c.moved = nil, map[int]bool{}
 }
 
-// deadLetterReasons lists those that the moves of this round explain.
-func (c *chaos) deadLetterReasons() []int32 {
-	reasons := []int32{mqi.MQRC_NO_SUBSCRIPTION} // it crossed a relation that had ended
-	if len(c.moved) > 1 {
-		reasons = append(reasons, mqi.MQRC_LOOPING_PUBLICATION) // overlapping moves formed a temporary loop
+// explainDeadLetter takes a dead letter, and fails unless the moves of this round explain it.
+func (c *chaos) explainDeadLetter(n node) {
+	switch reason, publication := n.takeDeadLetter(pubs); reason {
+	case mqi.MQRC_NO_SUBSCRIPTION: // it crossed a relation that had ended
+	case mqi.MQRC_LOOPING_PUBLICATION:
+		loop, movers := loopOf(c.t, n.Name, publication), 0
+		for i := range c.moved {
+			if slices.Contains(loop, c.nodes[i].Name) {
+				movers++
+			}
+		}
+		if len(loop) < 3 || movers < 2 {
+			c.t.Fatalf("overlapping moves do not explain the loop %v, of which %d have moved", loop, movers)
+		}
+		c.count("publications that circled a temporary loop")
+	default:
+		c.t.Fatalf("%s has a dead letter with reason %d", n.Name, reason)
 	}
-	return reasons
 }
 
 func (c *chaos) awaitRoutes() {

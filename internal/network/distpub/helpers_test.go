@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -199,15 +200,38 @@ func (n node) expect(queue string, texts ...string) {
 }
 
 // expectDeadLetter takes the next dead letter and returns the message after its header.
-func (n node) expectDeadLetter(queue string, reasons ...int32) []byte {
+func (n node) expectDeadLetter(queue string, reason int32) []byte {
+	n.t.Helper()
+	got, rest := n.takeDeadLetter(queue)
+	if got != reason {
+		n.t.Fatalf("dead letter with reason %d, want %d", got, reason)
+	}
+	return rest
+}
+
+// takeDeadLetter takes the next dead letter, which must be for a queue, and returns its reason and the message after its header.
+func (n node) takeDeadLetter(queue string) (int32, []byte) {
 	n.t.Helper()
 	m := n.Get("DLQ")
 	h, rest, err := mqi.ParseDLH(m.Body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID})
 	must(n.t, err)
-	if h.DestQName != queue || !slices.Contains(reasons, h.Reason) {
-		n.t.Fatalf("dead letter for %s with reason %d, want %s and %d", h.DestQName, h.Reason, queue, reasons)
+	if h.DestQName != queue {
+		n.t.Fatalf("dead letter for %s with reason %d, want one for %s", h.DestQName, h.Reason, queue)
 	}
-	return rest
+	return h.Reason, rest
+}
+
+// loopOf lists the queue managers that a publication has passed from its first visit to the one that dead-lettered it.
+func loopOf(t testing.TB, at string, publication []byte) []string {
+	t.Helper()
+	m, _, err := proxysub.Decode(publication)
+	must(t, err)
+	path := append(m.Publication.Path, m.From)
+	first := slices.Index(path, at)
+	if first < 0 {
+		t.Fatalf("a publication that came through %v has not returned to %s", path, at)
+	}
+	return path[first:]
 }
 
 // first browses the first message of a queue, or returns nil.

@@ -224,11 +224,12 @@ func TestPublicationThatCirclesATemporaryLoopIsDeadLettered(t *testing.T) {
 		if len(letters) != 1 {
 			w.Fatalf("A has %d dead letters, want 1", len(letters))
 		}
-		header, _, err := xmitq.ParseDeadLetter(letters[0].Data, letters[0].MD.Encoding)
+		header, publication, err := xmitq.ParseDeadLetter(letters[0].Data, letters[0].MD.Encoding)
 		must(w, err)
 		if header.Reason != mqi.MQRC_LOOPING_PUBLICATION {
 			w.Errorf("the dead letter has reason %d", header.Reason)
 		}
+		w.equal("the loop", loopOf(w, "A", publication), "A", "D", "C", "B")
 	})
 }
 
