@@ -221,7 +221,7 @@ func (n node) takeDeadLetter(queue string) (int32, []byte) {
 	return h.Reason, rest
 }
 
-// loopOf lists the queue managers that a publication has passed from its first visit to the one that dead-lettered it.
+// loopOf lists the queue managers that a publication has passed since it first reached at, which dead-lettered it.
 func loopOf(t testing.TB, at string, publication []byte) []string {
 	t.Helper()
 	m, _, err := proxysub.Decode(publication)
