@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget/hostlimit"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
@@ -41,6 +43,9 @@ func imitateLimit() {
 		mib, err := strconv.ParseInt(string(text), 10, 64)
 		if limits.Err = err; err == nil {
 			limits.CgroupMax, limits.Others = mib<<20, childrenKiB(os.Getpid())<<10
+		}
+		if invariants.Enabled { // membudget adds all memory outside the Go runtime, and the race detector's alone can reach the limit
+			limits.Others -= max(anonymousKiB(os.Getpid())<<10-membudget.Held(), 0)
 		}
 		return limits
 	}

@@ -91,12 +91,16 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	for i := range filters {
 		filters[i] = fmt.Sprint("f/", i)
 	}
-	granted := func(id string) int {
-		return bytes.Count(s.dial(id).trySubscribe(v5.SubOptions{}, nil, filters...), []byte{0})
+	granted := func(c *client) int {
+		return bytes.Count(c.trySubscribe(v5.SubOptions{}, nil, filters...), []byte{0})
 	}
-	equal(t, "filters of one session", granted("first"), 5000)
-	for i := 0; granted(fmt.Sprint("greedy", i)) == 5000; i++ {
-		if i > 30 {
+	equal(t, "filters of one session", granted(s.dial("first")), 5000)
+	greedy := make([]*client, 32) // all connect first, because one client's last filter can reach the level that refuses connections
+	for i := range greedy {
+		greedy[i] = s.dial(fmt.Sprint("greedy", i))
+	}
+	for i := 0; granted(greedy[i]) == 5000; i++ {
+		if i == len(greedy)-1 {
 			t.Fatal("subscriptions have no limit")
 		}
 	}
@@ -107,7 +111,7 @@ func TestLimitsHoldUnderAMemoryCap(t *testing.T) {
 	s.checkPeakMemory(budget)
 	s.MQSC("STOP CHANNEL(MQTT) STATUS(INACTIVE)")
 	testnet.Eventually(t, "the end of the alarm", func() bool { return len(s.Status().Warnings) == 0 })
-	equal(t, "filters once the others have gone", granted("next"), 5000)
+	equal(t, "filters once the others have gone", granted(s.dial("next")), 5000)
 }
 
 func TestStalledClientsCannotTakeAllMemory(t *testing.T) {
