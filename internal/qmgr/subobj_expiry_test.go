@@ -146,7 +146,9 @@ func TestSubEndIsTriedAgain(t *testing.T) {
 	r := &psRig{objRig: newObjRig(t, func(o *Options) { o.Store = fault })}
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DESTCLAS(MANAGED) EXPIRY(50)")
 	refuse.Store(true)
-	r.pass(6 * time.Second)
+	r.pass(5 * time.Second) // exactly to its end, so that the first attempt sees only this time
+	// The pause counts from when its timer is set, which is after the subscription has left the heap.
+	r.eventually("the next attempt is scheduled", func() bool { return r.clk.Waits(r.clk.Now().Add(retrySubEnd)) })
 	r.ok("DISPLAY SUB(S)")
 	refuse.Store(false)
 	r.pass(retrySubEnd / 2)
