@@ -32,6 +32,7 @@ type messageDump struct {
 
 	conns         []*mq.Conn // one per manager
 	input, output *os.File
+	outputIsNew   bool         // this run created the file, and another would refuse its name
 	syncOutput    func() error // nil unless the file gets the only copy
 }
 
@@ -110,7 +111,18 @@ func dmpmqmsg(e *cli.Env, p *cli.Parsed) (err error) {
 			err = errors.Join(err, f.Close())
 		}
 	}
+	if err != nil && d.outputIsNew {
+		err = errors.Join(err, removeIfEmpty(d.outputFile))
+	}
 	return cli.Coded(err, nil)
+}
+
+func removeIfEmpty(name string) error {
+	info, err := os.Stat(name)
+	if err != nil || info.Size() > 0 {
+		return err
+	}
+	return os.Remove(name)
 }
 
 // openInputFile checks a regular file completely, so that a syntax error loads nothing.
@@ -292,6 +304,7 @@ func (d *messageDump) createOutputFile() (err error) {
 	if err != nil || exists {
 		return err
 	}
+	d.outputIsNew = mode == os.O_EXCL
 	return vfs.OS().SyncDir(filepath.Dir(d.outputFile))
 }
 
