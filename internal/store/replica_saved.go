@@ -153,18 +153,30 @@ func unpromised(m space.Measurement) int64 {
 }
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
+// That includes the space of checkpoints while they are restored.
 func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
-	return max(r.spaceToRestore()-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
+	size, rewritten := r.s.savedSize()
+	if size <= r.s.vol.limit {
+		return 0
+	}
+	return max(size-r.s.vol.limit+rewritten-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
 }
 
-// spaceToRestore is not positive if the saved messages fit in memory.
-func (r *ReplicaLog) spaceToRestore() int64 { return r.s.savedSize() - r.s.vol.limit }
+// spaceToRestore is the least that the saved messages need. It is not positive if they fit in memory.
+func (r *ReplicaLog) spaceToRestore() int64 {
+	size, _ := r.s.savedSize()
+	return size - r.s.vol.limit
+}
 
-// savedSize bounds what the saved messages take in memory and in the spill file.
-func (s *logStore) savedSize() (needed int64) {
+// savedSize bounds what the saved messages take in memory and in the spill file, and what checkpoints add to the state file
+// during their restore. Each rewrites the entries that share a leaf with the last one that was removed. That counts twice, because
+// the pages that the first has freed may not suit the second.
+func (s *logStore) savedSize() (size, rewritten int64) {
+	var longest int64
 	_ = s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
-		needed += int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
+		n := int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
+		size, longest = size+n, max(longest, n)
 		return nil
 	})
-	return needed
+	return size, 2 * min(size, maxLeafRecords*longest)
 }

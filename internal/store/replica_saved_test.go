@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -49,5 +50,59 @@ func TestBriefShortageDiscardsNoSavedMessage(t *testing.T) {
 	for i := range 40 {
 		_, err := s.Read(QID(1+i%2), Seq(i+1))
 		h.ok(err)
+	}
+}
+
+// restoreAmongCheckpoints is restoreSaved with a checkpoint after each message. It fails the test if one is discarded.
+func restoreAmongCheckpoints(t *testing.T, s *logStore, want int) {
+	t.Helper()
+	restored := 0
+	err := s.Range(tableSaved, nil, nil, func(key, value []byte) error {
+		q, seq, rec, _ := parseSaved(key, value)
+		if err := s.restoreBatch(t.Context(), []savedMessage{{key, q, seq, rec}}, func(lost error) { t.Error(lost) }); err != nil {
+			return err
+		}
+		_ = s.Checkpoint(t.Context()) // it may find no space
+		restored++
+		return nil
+	})
+	if err != nil || restored != want {
+		t.Errorf("%d of %d messages were restored: %v", restored, want, err)
+	}
+}
+
+// A checkpoint during the restore rewrites saved messages beside those that have left the table, which makes the state file grow.
+// Each operation gets the least space with which it proceeds.
+func TestSpaceToRestoreIncludesCheckpoints(t *testing.T) {
+	for name, prepare := range map[string]func(*handLog, *errfs.FS) *logStore{
+		"takeover": func(h *handLog, disk *errfs.FS) *logStore {
+			disk.SetRoom(1e6)
+			disk.SetRoom(1e6 + h.SpaceMissingToRestore(1<<30))
+			return h.s
+		},
+		"conversion": func(h *handLog, disk *errfs.FS) *logStore {
+			h.ok(errors.Join(h.Close(), writeFormat(h.opt.FS, h.opt.Dir, formatChunks)))
+			s := h.openOrdinary()
+			for room := int64(1e6); room < 64e6; room += 200_000 {
+				disk.SetRoom(room)
+				if s.checkSpaceForKeptFile() == nil {
+					break
+				}
+			}
+			return s
+		},
+	} {
+		for _, c := range []struct{ count, size int }{{6, 300_000}, {2, 1e6}, {4, 1e6}, {6, 1e6}} {
+			t.Run(fmt.Sprintf("%s of %d with %d bytes", name, c.count, c.size), func(t *testing.T) {
+				h, disk := smallDisk(t)
+				disk.SetRoom(1 << 30)
+				h.saveHigh(c.count, c.size)
+				h.ok(h.convert())
+				h.activateWith(ampleReplicaSpace())
+				h.ReleaseStopSpace()
+				h.checkpoint()
+				restoreAmongCheckpoints(t, prepare(h, disk), c.count)
+			})
+		}
 	}
 }
