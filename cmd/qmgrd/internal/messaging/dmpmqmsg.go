@@ -32,7 +32,7 @@ type messageDump struct {
 
 	conns         []*mq.Conn // one per manager
 	input, output *os.File
-	outputIsNew   bool         // this run created the file, and another would refuse its name
+	outputIsNew   bool         // this run created the file, and a second run with -f would refuse it
 	syncOutput    func() error // nil unless the file gets the only copy
 }
 
