@@ -121,27 +121,6 @@ func TestInstanceWithoutSpaceLeavesSavedMessagesToAnother(t *testing.T) {
 	}
 }
 
-// An instance yields to a replica that also has space for checkpoints, or that at least has space for the messages.
-func TestSuccessorIsChosenByBothFiguresOfSpace(t *testing.T) {
-	h, disk := smallDisk(t)
-	h.saveHigh(5, 1e6)
-	h.ok(h.convert())
-	replicas := &ReplicaSpace{}
-	h.activateWith(replicas)
-	h.checkpoint()
-	h.GiveUpRetained()
-	const tooLittle, forMessages, forCheckpoints = 1e6, 7e6, 20e6 // they need about 4 MB, or 14 with checkpoints
-	for _, here := range []int64{tooLittle, forMessages, forCheckpoints} {
-		for _, there := range []int64{tooLittle, forMessages, forCheckpoints} {
-			disk.SetRoom(here)
-			replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: there + 1e6}}}
-			if got := h.BetterSuccessor(); got != (here < there) {
-				t.Errorf("with %d bytes here and a little over %d there, the replica is better: %v", here, there, got)
-			}
-		}
-	}
-}
-
 func TestFullReplicasDelayOneCommitAndCancelNoExport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := smallDisk(t)

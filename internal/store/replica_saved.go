@@ -136,17 +136,10 @@ func (s *logStore) clearSaved() error {
 	return err
 }
 
-// BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. Either figure of
-// spaceToRestore can decide that. It follows Activate.
+// BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
-	own, needed := r.s.disk.refresh().WithoutRetained().Disk(), sync.OnceValues(r.spaceToRestore)
-	fitsOnlyThere := func(here, there int64) bool {
-		if here >= there {
-			return false
-		}
-		least, enough := needed()
-		return here < least && least <= there || here < enough && enough <= there
-	}
+	own, needed := r.s.disk.refresh().WithoutRetained().Disk(), sync.OnceValue(r.spaceToRestore)
+	fitsOnlyThere := func(here, there int64) bool { return here < there && here < needed() && needed() <= there }
 	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(report SpaceReport) bool {
 		electable := report.Index+maxInFlight >= r.Applied().Index
 		return electable && (fitsOnlyThere(own.Free, report.Free) || fitsOnlyThere(unpromised(own), unpromised(report.Measurement)))
@@ -160,25 +153,24 @@ func unpromised(m space.Measurement) int64 {
 }
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
+// That includes the space of checkpoints while they are restored.
 func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
-	_, enough := r.spaceToRestore()
-	return max(enough-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
+	size, rewritten := r.s.savedSize()
+	if size <= r.s.vol.limit {
+		return 0
+	}
+	return max(size-r.s.vol.limit+rewritten-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
 }
 
-// spaceToRestore returns what the saved messages need if no checkpoint runs during their restore, and what is enough if some do.
-// Both are 0 if the messages fit in memory.
-func (r *ReplicaLog) spaceToRestore() (least, enough int64) {
-	size, rewritten := r.s.savedSize()
-	least = size - r.s.vol.limit
-	if least <= 0 {
-		return 0, 0
-	}
-	return least, least + rewritten
+// spaceToRestore is the least that the saved messages need. It is not positive if they fit in memory.
+func (r *ReplicaLog) spaceToRestore() int64 {
+	size, _ := r.s.savedSize()
+	return size - r.s.vol.limit
 }
 
 // savedSize bounds what the saved messages take in memory and in the spill file, and what checkpoints add to the state file
-// during their restore. A checkpoint rewrites up to maxLeafRecords entries beside a removed one. That counts twice, because the next
-// checkpoint may be unable to reuse the freed pages.
+// during their restore. Each rewrites the entries that share a leaf with the last one that was removed. That counts twice, because
+// the pages that the first has freed may not suit the second.
 func (s *logStore) savedSize() (size, rewritten int64) {
 	var longest int64
 	_ = s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
