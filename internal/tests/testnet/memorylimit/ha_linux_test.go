@@ -120,6 +120,7 @@ func TestAFullMemberDoesNotStopItsGroup(t *testing.T) {
 	r.endClients()
 	drainNumbered(t, full, accepted)
 	within(t, "the waiting messages", func() bool { return full.Depth("DEEP") >= len(texts) })
+	full.WaitFor("DISPLAY QSTATUS(DEEP) UNCOM", "UNCOM(NO)")
 	if got := full.Drain("DEEP"); !slices.Equal(got, texts) || full.Depth("DLQ")+other.Depth("DLQ") > 0 {
 		t.Errorf("%d of %d messages have arrived, or there are dead letters", len(got), len(texts))
 	}

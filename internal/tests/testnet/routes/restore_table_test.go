@@ -80,11 +80,12 @@ func publishAfterRestore(t *testing.T, kind, release string) arrivals {
 	sent := numbered(tableBacklog)
 	hub.Put("IN", sent...)
 	began := time.Now()
-	for child.Depth("OUT") < len(sent) && time.Since(began) < tableOutage {
+	got := child.Drain("OUT")
+	for len(got) < len(sent) && time.Since(began) < tableOutage {
 		time.Sleep(50 * time.Millisecond)
+		got = append(got, child.Drain("OUT")...)
 	}
-	took, got := time.Since(began), child.Drain("OUT")
-	result := arrivals{cmp.Or(release, "current"), len(got), took}
+	result := arrivals{cmp.Or(release, "current"), len(got), time.Since(began)}
 	if !slices.Equal(got, sent[:min(len(got), len(sent))]) {
 		t.Errorf("%s has doubled or reordered publications: %q", result.release, got)
 	}
