@@ -136,14 +136,43 @@ func (s *logStore) clearSaved() error {
 	return err
 }
 
-// BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. It follows Activate.
+// BetterSuccessor reports whether the saved messages fit better on a replica than on this instance. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
 	own, needed := r.s.disk.refresh().WithoutRetained().Disk(), sync.OnceValue(r.spaceToRestore)
-	fitsOnlyThere := func(here, there int64) bool { return here < there && here < needed() && needed() <= there }
 	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(report SpaceReport) bool {
 		electable := report.Index+maxInFlight >= r.Applied().Index
-		return electable && (fitsOnlyThere(own.Free, report.Free) || fitsOnlyThere(unpromised(own), unpromised(report.Measurement)))
+		hasMore := report.Free > own.Free || unpromised(report.Measurement) > unpromised(own) // otherwise the table need not be read
+		return electable && hasMore && needed().fitOn(report.Measurement) > needed().fitOn(own)
 	})
+}
+
+// restoreSpace is what the saved messages need if no checkpoint runs during their restore, and what is enough if some do.
+// Both are 0 if the messages fit in memory.
+type restoreSpace struct{ least, enough int64 }
+
+// restoreFit ranks a disk for the restore. Each instance has one rank, so that no two can leave the role to each other.
+type restoreFit int
+
+const (
+	fitsNowhere restoreFit = iota
+	leastIsFree
+	enoughIsFree
+	leastIsUnpromised
+	enoughIsUnpromised
+)
+
+func (n restoreSpace) fitOn(m space.Measurement) restoreFit {
+	switch {
+	case unpromised(m) >= n.enough:
+		return enoughIsUnpromised
+	case unpromised(m) >= n.least:
+		return leastIsUnpromised
+	case m.Free >= n.enough:
+		return enoughIsFree
+	case m.Free >= n.least:
+		return leastIsFree
+	}
+	return fitsNowhere
 }
 
 // unpromised is the space that restored messages can certainly have. A checkpoint may leave them more of the free space.
@@ -155,22 +184,21 @@ func unpromised(m space.Measurement) int64 {
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
 // That includes the space of checkpoints while they are restored.
 func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
-	size, rewritten := r.s.savedSize()
-	if size <= r.s.vol.limit {
-		return 0
-	}
-	return max(size-r.s.vol.limit+rewritten-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
+	return max(r.spaceToRestore().enough-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
 }
 
-// spaceToRestore is the least that the saved messages need. It is not positive if they fit in memory.
-func (r *ReplicaLog) spaceToRestore() int64 {
-	size, _ := r.s.savedSize()
-	return size - r.s.vol.limit
+func (r *ReplicaLog) spaceToRestore() restoreSpace {
+	size, rewritten := r.s.savedSize()
+	least := size - r.s.vol.limit
+	if least <= 0 {
+		return restoreSpace{}
+	}
+	return restoreSpace{least: least, enough: least + rewritten}
 }
 
 // savedSize bounds what the saved messages take in memory and in the spill file, and what checkpoints add to the state file
-// during their restore. Each rewrites the entries that share a leaf with the last one that was removed. That counts twice, because
-// the pages that the first has freed may not suit the second.
+// during their restore. A checkpoint rewrites up to maxLeafRecords entries beside a removed one. That counts twice, because the next
+// checkpoint may be unable to reuse the freed pages.
 func (s *logStore) savedSize() (size, rewritten int64) {
 	var longest int64
 	_ = s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
@@ -104,5 +105,70 @@ func TestSpaceToRestoreIncludesCheckpoints(t *testing.T) {
 				restoreAmongCheckpoints(t, prepare(h, disk), c.count)
 			})
 		}
+	}
+}
+
+func TestInstanceYieldsToReplicaOnWhichSavedMessagesFitBetter(t *testing.T) {
+	h, disk := smallDisk(t)
+	h.saveHigh(5, 1e6)
+	h.ok(h.convert())
+	replicas := &ReplicaSpace{}
+	h.activateWith(replicas)
+	h.checkpoint()
+	h.GiveUpRetained()
+	const tooLittle, forMessages, forCheckpoints = 1e6, 7e6, 20e6 // they need about 4 MB, or 14 with checkpoints
+	for _, here := range []int64{tooLittle, forMessages, forCheckpoints} {
+		for _, there := range []int64{tooLittle, forMessages, forCheckpoints} {
+			disk.SetRoom(here)
+			replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: there + 1e6}}}
+			if got := h.BetterSuccessor(); got != (here < there) {
+				t.Errorf("with %d bytes here and a little over %d there, the replica is better: %v", here, there, got)
+			}
+		}
+	}
+}
+
+// One instance has promised much of its space to a checkpoint, so the other may have less free space, and more that is unpromised.
+func TestNoTwoInstancesYieldToEachOther(t *testing.T) {
+	type instance struct {
+		*handLog
+		disk     *errfs.FS
+		replicas *ReplicaSpace
+	}
+	newInstance := func() instance {
+		h, disk := smallDisk(t)
+		disk.SetRoom(1 << 30)
+		h.saveHigh(2, 1e6)
+		h.ok(h.convert())
+		replicas, tx := ampleReplicaSpace(), &Tx{}
+		s := h.activateWith(replicas)
+		h.checkpoint()
+		for i := range 4000 {
+			tx.Put(9, Seq(i+1), Rec{Head: []byte("h"), Body: make([]byte, 700), Persistent: true})
+		}
+		h.ok(s.Submit(tx).Wait(t.Context()))
+		return instance{h, disk, replicas}
+	}
+	report := func(in instance, room int64) []SpaceReport {
+		in.GiveUpRetained()
+		in.disk.SetRoom(room)
+		return []SpaceReport{{Measurement: in.s.disk.refresh().WithoutRetained().Disk(), Index: in.Applied().Index}}
+	}
+	a, b := newInstance(), newInstance()
+	b.checkpoint()
+	needed, yieldsToLessFreeSpace := a.spaceToRestore(), false
+	rooms := []int64{needed.least - 1e5, needed.least + 1e5, needed.enough - 1e5, needed.enough + 1e5, 2 * needed.enough, 4 * needed.enough}
+	for _, ofA := range rooms {
+		for _, ofB := range rooms {
+			b.replicas.Reports, a.replicas.Reports = report(a, ofA), report(b, ofB)
+			aYields, bYields := a.BetterSuccessor(), b.BetterSuccessor()
+			if aYields && bYields {
+				t.Errorf("with %d and %d bytes free, each yields to the other", ofA, ofB)
+			}
+			yieldsToLessFreeSpace = yieldsToLessFreeSpace || aYields && ofA > ofB
+		}
+	}
+	if !yieldsToLessFreeSpace {
+		t.Error("the space that is promised to the checkpoint has never decided")
 	}
 }

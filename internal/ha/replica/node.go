@@ -273,7 +273,7 @@ func (n *Node) AwaitActive(ctx context.Context) (store.Store, error) {
 	return n.active.store, nil
 }
 
-// YieldToBetterSuccessor makes a leader that does not serve yet step down, if only a replica can restore the saved messages.
+// YieldToBetterSuccessor makes a leader that does not serve yet step down, if the saved messages fit better on a replica.
 func (n *Node) YieldToBetterSuccessor() {
 	if n.active.log.BetterSuccessor() {
 		n.active.log.Fail(fmt.Errorf("%w: only another instance has disk space for the saved NPMCLASS(HIGH) messages", ErrSteppedDown))
