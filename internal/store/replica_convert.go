@@ -232,13 +232,13 @@ func everyQueue(QID) bool { return true }
 
 // checkSpaceForKeptFile returns ErrFull unless the saved messages can be restored and kept.
 func (s *logStore) checkSpaceForKeptFile() error {
-	size, rewritten := s.savedSize()
-	if size == 0 {
+	saved := s.measureSaved()
+	if saved.size == 0 {
 		return nil
 	}
 	messages, inMemory := s.vol.stats() // restored by an earlier attempt
-	size += s.beyondNewKept(int64(messages)*keptHeaderLen + int64(inMemory))
-	if err := s.disk.refresh().Check(space.Stop, space.Cost{Files: size + rewritten + savedBatchBytes}); err != nil {
+	size := saved.size + s.beyondNewKept(int64(messages)*keptHeaderLen+int64(inMemory))
+	if err := s.disk.refresh().Check(space.Stop, space.Cost{Files: size + saved.rewritten + savedBatchBytes}); err != nil {
 		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be converted: %w", err))
 	}
 	return nil

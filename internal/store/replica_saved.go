@@ -138,41 +138,28 @@ func (s *logStore) clearSaved() error {
 
 // BetterSuccessor reports whether the saved messages fit better on a replica than on this instance. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
-	own, needed := r.s.disk.refresh().WithoutRetained().Disk(), sync.OnceValue(r.spaceToRestore)
-	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(report SpaceReport) bool {
-		electable := report.Index+maxInFlight >= r.Applied().Index
-		hasMore := report.Free > own.Free || unpromised(report.Measurement) > unpromised(own) // otherwise the table need not be read
-		return electable && hasMore && needed().fitOn(report.Measurement) > needed().fitOn(own)
+	own := SpaceReport{Measurement: r.s.disk.refresh().WithoutRetained().Disk(), MemoryLimit: r.s.vol.limit}
+	saved := sync.OnceValue(r.s.measureSaved) // it reads the whole table
+	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(replica SpaceReport) bool {
+		electable := replica.Index+maxInFlight >= r.Applied().Index
+		hasMore := replica.Free > own.Free || unpromised(replica.Measurement) > unpromised(own.Measurement) ||
+			replica.MemoryLimit > own.MemoryLimit
+		return electable && hasMore && saved().fitsBetter(own, replica)
 	})
 }
 
-// restoreSpace is what the saved messages need if no checkpoint runs during their restore, and what is enough if some do.
-// Both are 0 if the messages fit in memory.
-type restoreSpace struct{ least, enough int64 }
+// fitsBetter reports whether the messages are sure to fit only there, or whether only that disk has the least that they need here.
+// An instance on which they are sure to fit never yields.
+func (s savedSpace) fitsBetter(here, there SpaceReport) bool {
+	least, _ := s.toRestore(here.MemoryLimit)
+	onlyThere := func(here, there int64) bool { return here < least && least <= there }
+	return !s.sureToFit(here) && s.sureToFit(there) ||
+		onlyThere(here.Free, there.Free) || onlyThere(unpromised(here.Measurement), unpromised(there.Measurement))
+}
 
-// restoreFit ranks a disk for the restore. Each instance has one rank, so that no two can leave the role to each other.
-type restoreFit int
-
-const (
-	fitsNowhere restoreFit = iota
-	leastIsFree
-	enoughIsFree
-	leastIsUnpromised
-	enoughIsUnpromised
-)
-
-func (n restoreSpace) fitOn(m space.Measurement) restoreFit {
-	switch {
-	case unpromised(m) >= n.enough:
-		return enoughIsUnpromised
-	case unpromised(m) >= n.least:
-		return leastIsUnpromised
-	case m.Free >= n.enough:
-		return enoughIsFree
-	case m.Free >= n.least:
-		return leastIsFree
-	}
-	return fitsNowhere
+func (s savedSpace) sureToFit(instance SpaceReport) bool {
+	_, needed := s.toRestore(instance.MemoryLimit)
+	return unpromised(instance.Measurement) >= needed
 }
 
 // unpromised is the space that restored messages can certainly have. A checkpoint may leave them more of the free space.
@@ -184,27 +171,32 @@ func unpromised(m space.Measurement) int64 {
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
 // That includes the space of checkpoints while they are restored.
 func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
-	return max(r.spaceToRestore().enough-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
+	_, needed := r.s.measureSaved().toRestore(r.s.vol.limit)
+	return max(needed-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
 }
 
-func (r *ReplicaLog) spaceToRestore() restoreSpace {
-	size, rewritten := r.s.savedSize()
-	least := size - r.s.vol.limit
-	if least <= 0 {
-		return restoreSpace{}
+// savedSpace bounds the space that the restore of the saved messages takes.
+type savedSpace struct {
+	size      int64 // in memory and in the spill file
+	rewritten int64 // what checkpoints during the restore add to the state file
+}
+
+// toRestore returns the disk space that the restore needs. That is none if the messages fit in memory.
+func (s savedSpace) toRestore(memoryLimit int64) (least, withCheckpoints int64) {
+	if s.size <= memoryLimit {
+		return 0, 0
 	}
-	return restoreSpace{least: least, enough: least + rewritten}
+	return s.size - memoryLimit, s.size - memoryLimit + s.rewritten
 }
 
-// savedSize bounds what the saved messages take in memory and in the spill file, and what checkpoints add to the state file
-// during their restore. A checkpoint rewrites up to maxLeafRecords entries beside a removed one. That counts twice, because the next
-// checkpoint may be unable to reuse the freed pages.
-func (s *logStore) savedSize() (size, rewritten int64) {
-	var longest int64
+func (s *logStore) measureSaved() savedSpace {
+	var size, longest int64
 	_ = s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
 		n := int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
 		size, longest = size+n, max(longest, n)
 		return nil
 	})
-	return size, 2 * min(size, maxLeafRecords*longest)
+	// A checkpoint rewrites up to maxLeafRecords entries beside a removed one. That counts twice, because the next checkpoint may be
+	// unable to reuse the freed pages.
+	return savedSpace{size: size, rewritten: 2 * min(size, maxLeafRecords*longest)}
 }

@@ -112,60 +112,78 @@ func TestInstanceYieldsToReplicaOnWhichSavedMessagesFitBetter(t *testing.T) {
 	h, disk := smallDisk(t)
 	h.saveHigh(5, 1e6)
 	h.ok(h.convert())
+	h.opt.MemoryLimit = 4 << 20
 	replicas := &ReplicaSpace{}
 	h.activateWith(replicas)
 	h.checkpoint()
 	h.GiveUpRetained()
-	const tooLittle, forMessages, forCheckpoints = 1e6, 7e6, 20e6 // they need about 4 MB, or 14 with checkpoints
-	for _, here := range []int64{tooLittle, forMessages, forCheckpoints} {
-		for _, there := range []int64{tooLittle, forMessages, forCheckpoints} {
-			disk.SetRoom(here)
-			replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: there + 1e6}}}
-			if got := h.BetterSuccessor(); got != (here < there) {
-				t.Errorf("with %d bytes here and a little over %d there, the replica is better: %v", here, there, got)
-			}
+	const none, forMessages, forCheckpoints = 200_000, 3e6, 12e6 // they need about 1 MB, or 11 with checkpoints
+	const same, less, more, notReported = 4 << 20, 1 << 20, 8 << 20, 0
+	for _, c := range []struct {
+		here, there, memoryLimit int64
+		want                     bool
+	}{
+		{none, 2 * none, same, false},
+		{none, forMessages, same, true},
+		{none, forMessages, notReported, true},
+		{forMessages, 2 * forMessages, same, false},
+		{forMessages, forCheckpoints, same, true},
+		{forMessages, forCheckpoints, less, false},
+		{forMessages, forCheckpoints, notReported, false},
+		{forMessages, 2 * forCheckpoints, notReported, true},
+		{forMessages, none, more, true},
+		{forCheckpoints, forMessages, same, false},
+		{forCheckpoints, 2 * forCheckpoints, same, false},
+	} {
+		disk.SetRoom(c.here)
+		replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: c.there}, MemoryLimit: c.memoryLimit}}
+		if got := h.BetterSuccessor(); got != c.want {
+			t.Errorf("%+v: the replica is better: %v", c, got)
 		}
 	}
 }
 
-// One instance has promised much of its space to a checkpoint, so the other may have less free space, and more that is unpromised.
+// The instances differ in the space that they have promised to a checkpoint, and one in its memory limit.
 func TestNoTwoInstancesYieldToEachOther(t *testing.T) {
 	type instance struct {
 		*handLog
 		disk     *errfs.FS
 		replicas *ReplicaSpace
 	}
-	newInstance := func() instance {
+	newInstance := func(memoryLimit int64, sinceCheckpoint int) instance {
 		h, disk := smallDisk(t)
 		disk.SetRoom(1 << 30)
-		h.saveHigh(2, 1e6)
+		h.saveHigh(40, 200_000)
 		h.ok(h.convert())
+		h.opt.MemoryLimit = memoryLimit
 		replicas, tx := ampleReplicaSpace(), &Tx{}
 		s := h.activateWith(replicas)
 		h.checkpoint()
-		for i := range 4000 {
+		h.GiveUpRetained()
+		for i := range sinceCheckpoint {
 			tx.Put(9, Seq(i+1), Rec{Head: []byte("h"), Body: make([]byte, 700), Persistent: true})
 		}
 		h.ok(s.Submit(tx).Wait(t.Context()))
 		return instance{h, disk, replicas}
 	}
 	report := func(in instance, room int64) []SpaceReport {
-		in.GiveUpRetained()
+		in.disk.SetRoom(1 << 30) // Space would start a checkpoint on a short disk
+		report, _ := in.Space()
 		in.disk.SetRoom(room)
-		return []SpaceReport{{Measurement: in.s.disk.refresh().WithoutRetained().Disk(), Index: in.Applied().Index}}
+		report.Measurement = in.s.disk.refresh().WithoutRetained().Disk()
+		return []SpaceReport{report}
 	}
-	a, b := newInstance(), newInstance()
-	b.checkpoint()
-	needed, yieldsToLessFreeSpace := a.spaceToRestore(), false
-	rooms := []int64{needed.least - 1e5, needed.least + 1e5, needed.enough - 1e5, needed.enough + 1e5, 2 * needed.enough, 4 * needed.enough}
-	for _, ofA := range rooms {
-		for _, ofB := range rooms {
-			b.replicas.Reports, a.replicas.Reports = report(a, ofA), report(b, ofB)
-			aYields, bYields := a.BetterSuccessor(), b.BetterSuccessor()
-			if aYields && bYields {
-				t.Errorf("with %d and %d bytes free, each yields to the other", ofA, ofB)
+	a, yieldsToLessFreeSpace := newInstance(1<<20, 3000), false
+	for _, b := range []instance{newInstance(1<<20, 1), newInstance(4<<20, 6000)} {
+		for ofA := int64(4e6); ofA < 16e6; ofA += 1e6 {
+			for ofB := int64(4e6); ofB < 16e6; ofB += 1e6 {
+				b.replicas.Reports, a.replicas.Reports = report(a, ofA), report(b, ofB)
+				aYields, bYields := a.BetterSuccessor(), b.BetterSuccessor()
+				if aYields && bYields {
+					t.Errorf("with %d and %d bytes free, each yields to the other", ofA, ofB)
+				}
+				yieldsToLessFreeSpace = yieldsToLessFreeSpace || aYields && ofA > ofB
 			}
-			yieldsToLessFreeSpace = yieldsToLessFreeSpace || aYields && ofA > ofB
 		}
 	}
 	if !yieldsToLessFreeSpace {

@@ -276,7 +276,7 @@ func (n *Node) AwaitActive(ctx context.Context) (store.Store, error) {
 // YieldToBetterSuccessor makes a leader that does not serve yet step down, if the saved messages fit better on a replica.
 func (n *Node) YieldToBetterSuccessor() {
 	if n.active.log.BetterSuccessor() {
-		n.active.log.Fail(fmt.Errorf("%w: only another instance has disk space for the saved NPMCLASS(HIGH) messages", ErrSteppedDown))
+		n.active.log.Fail(fmt.Errorf("%w: another instance has more disk space for the saved NPMCLASS(HIGH) messages", ErrSteppedDown))
 	}
 }
 
