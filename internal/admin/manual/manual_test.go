@@ -14,7 +14,7 @@ var shipped = New(os.DirFS("../../../docs"))
 func TestPageIsLaidOutForItsWidth(t *testing.T) {
 	m := New(fstest.MapFS{"reference/b.md": {}, "a.md": {Data: []byte("# A `page`\n\n<!-- hidden -->\n\n" +
 		"See [the rules](reference/b.md#x), *not*\n[the source](../x.go) of <name>.<!-- hidden -->\n\n## First part\n\n" +
-		"1. One step that needs a second line\n2. Two\n\n```sh\nqmgrd start\n```\n\n### Below\n\n" +
+		"1. One step that needs a second line\n2. Two\n\n```sh\nqmgrd start\n```\n\n3. Three\n\n### Below\n\n" +
 		"| Key | Value |\n|---|---|\n| `a\\|b` | 1 |\n\n## Second\n\n| Key | Use | Limit |\n|---|---|---|\n| A | Something rather long | 100 MB |\n")}})
 	const want = `A page
 ======
@@ -31,6 +31,8 @@ First part
 2. Two
 
     qmgrd start
+
+3. Three
 
 Below
 -----

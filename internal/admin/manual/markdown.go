@@ -16,9 +16,10 @@ type Node struct {
 	// Tag is the name of an HTML element: h1 to h6, p, pre, blockquote, ul, ol, li, table, tr, th, td, a, img, code, em or strong.
 	// It is blank for text.
 	Tag      string `json:"tag,omitempty"`
-	Text     string `json:"text,omitempty"` // of text, pre and code, and the description of an img
-	ID       string `json:"id,omitempty"`   // the anchor of a heading
-	Link     string `json:"link,omitempty"` // the page or section of an a, or the Figure of an img
+	Text     string `json:"text,omitempty"`  // of text, pre and code, and the description of an img
+	ID       string `json:"id,omitempty"`    // the anchor of a heading
+	Link     string `json:"link,omitempty"`  // the page or section of an a, or the Figure of an img
+	Start    int    `json:"start,omitempty"` // the first number of an ol, or 0 if that is 1
 	Children []Node `json:"children,omitempty"`
 }
 
@@ -52,7 +53,8 @@ func (m *Manual) parse(file string, source []byte) []Node {
 	return converter{m.files, file}.children(document)
 }
 
-const likeGitHub = parser.Tables | parser.FencedCode | parser.NoIntraEmphasis | parser.SpaceHeadings | parser.NoEmptyLineBeforeBlock
+const likeGitHub = parser.Tables | parser.FencedCode | parser.NoIntraEmphasis | parser.SpaceHeadings | parser.NoEmptyLineBeforeBlock |
+	parser.OrderedListStart
 
 func (c converter) children(parent ast.Node) (nodes []Node) {
 	for _, child := range parent.GetChildren() {
@@ -92,6 +94,7 @@ func (c converter) convert(node ast.Node) []Node {
 		n = Node{Tag: "img", Text: n.plain(), Link: file}
 	case *ast.List:
 		n.Tag = map[bool]string{false: "ul", true: "ol"}[node.ListFlags&ast.ListTypeOrdered != 0]
+		n.Start = node.Start
 	case *ast.TableCell:
 		n.Tag = map[bool]string{false: "td", true: "th"}[node.IsHeader]
 	default:

@@ -80,7 +80,7 @@ func (l *layout) block(n Node, first, rest string) {
 		for i, item := range n.Children {
 			marker := "- "
 			if n.Tag == "ol" {
-				marker = fmt.Sprint(i+1, ". ")
+				marker = fmt.Sprint(max(n.Start, 1)+i, ". ")
 			}
 			l.blocks(item.Children, rest+marker, rest+strings.Repeat(" ", len(marker)))
 		}

@@ -5,7 +5,7 @@ import { count } from './format.js';
 import { card, fields, filters, link, searchBox, stack } from './widgets.js';
 
 /**
- * @typedef {{tag?: keyof HTMLElementTagNameMap, text?: string, id?: string, link?: string, children?: Part[]}} Part
+ * @typedef {{tag?: keyof HTMLElementTagNameMap, text?: string, id?: string, link?: string, start?: number, children?: Part[]}} Part
  * @typedef {{name: string, title: string, blocks: Part[]}} Page
  * @typedef {{code?: {title: string, facts?: {label: string, text: string}[]}, hits: {name: string, title: string, excerpt: string}[],
  *   total: number}} Results
@@ -21,14 +21,14 @@ export function manualLink(name, text) {
 export const helpLink = finding => manualLink(finding.manual ?? 'troubleshooting', 'Help');
 
 /** @param {Part} part @returns {Node | string} */
-function element({ tag, text = '', id, link: target = '', children = [] }) {
+function element({ tag, text = '', id, link: target = '', start, children = [] }) {
   const content = [text, ...children.map(element)];
   switch (tag) {
     case undefined: return text;
     case 'a': return manualLink(target, h('span', {}, ...content));
     case 'img': return h('img', { src: `../qmgrd/manual/figure${queryString({ name: target })}`, alt: text });
     case 'table': return h('div', { class: 'scroll', tabindex: 0 }, h('table', {}, ...content));
-    default: return h(tag, { 'data-section': id, tabindex: id && -1 }, ...content);
+    default: return h(tag, { 'data-section': id, tabindex: id && -1, start }, ...content);
   }
 }
 
