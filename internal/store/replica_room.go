@@ -16,8 +16,6 @@ type SpaceReport struct {
 	space.Measurement
 	Index   uint64 `json:"index"`
 	Unsaved bool   `json:"-"` // as in Keeper
-
-	MemoryLimit int64 `json:"memoryLimit,omitempty"` // of nonpersistent messages; 0 from 0.8.0 and earlier
 }
 
 // ReplicaSpace describes the disks of the replicas.
@@ -66,7 +64,7 @@ func (r *ReplicaLog) Space() (report SpaceReport, room uint64) {
 	}
 	l = l.WithoutRetained() // an append takes that space if it needs it
 	room = uint64(l.Available(space.Producer) / 3)
-	return SpaceReport{Measurement: l.Disk(), Index: index, Unsaved: s.Unsaved(), MemoryLimit: s.vol.limit}, room
+	return SpaceReport{Measurement: l.Disk(), Index: index, Unsaved: s.Unsaved()}, room
 }
 
 // A commit waits this long for a newer report, if only the entries since the last one keep it from being admitted. A stop waits

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
@@ -136,30 +135,29 @@ func (s *logStore) clearSaved() error {
 	return err
 }
 
-// BetterSuccessor reports whether the saved messages fit better on a replica than on this instance. It follows Activate.
+// BetterSuccessor reports whether the saved messages do not fit on this instance but do on a replica, or whether a checkpoint could
+// make only this instance discard some. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
-	own := SpaceReport{Measurement: r.s.disk.refresh().WithoutRetained().Disk(), MemoryLimit: r.s.vol.limit}
-	saved := sync.OnceValue(r.s.measureSaved) // it reads the whole table
-	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(replica SpaceReport) bool {
-		electable := replica.Index+maxInFlight >= r.Applied().Index
-		hasMore := replica.Free > own.Free || unpromised(replica.Measurement) > unpromised(own.Measurement) ||
-			replica.MemoryLimit > own.MemoryLimit
-		return electable && hasMore && saved().fitsBetter(own, replica)
+	own, reports := r.s.disk.refresh().WithoutRetained().Disk(), r.active.Load().leader.Space().Reports
+	candidates := slices.DeleteFunc(slices.Clone(reports), func(report SpaceReport) bool {
+		electable := report.Index+maxInFlight >= r.Applied().Index
+		return !electable || report.Free <= own.Free && unpromised(report.Measurement) <= unpromised(own)
 	})
-}
-
-// fitsBetter reports whether the messages are sure to fit only there, or whether only that disk has the least that they need here.
-// An instance on which they are sure to fit never yields.
-func (s savedSpace) fitsBetter(here, there SpaceReport) bool {
-	least, _ := s.toRestore(here.MemoryLimit)
-	onlyThere := func(here, there int64) bool { return here < least && least <= there }
-	return !s.sureToFit(here) && s.sureToFit(there) ||
-		onlyThere(here.Free, there.Free) || onlyThere(unpromised(here.Measurement), unpromised(there.Measurement))
-}
-
-func (s savedSpace) sureToFit(instance SpaceReport) bool {
-	_, needed := s.toRestore(instance.MemoryLimit)
-	return unpromised(instance.Measurement) >= needed
+	if len(candidates) == 0 {
+		return false // without reading the table
+	}
+	saved := r.s.measureSaved()
+	least, withCheckpoints := saved.toRestore(r.s.vol.limit)
+	fitsOnlyThere := func(here, there int64) bool { return here < least && least <= there }
+	if slices.ContainsFunc(candidates, func(report SpaceReport) bool {
+		return fitsOnlyThere(own.Free, report.Free) || fitsOnlyThere(unpromised(own), unpromised(report.Measurement))
+	}) {
+		return true
+	}
+	// The messages probably fit here. Any replica may win the election, so each must be sure to keep them, whatever its memory limit.
+	_, withoutMemory := saved.toRestore(0)
+	mayDiscard := func(report SpaceReport) bool { return unpromised(report.Measurement) < withoutMemory }
+	return unpromised(own) < withCheckpoints && !slices.ContainsFunc(reports, mayDiscard)
 }
 
 // unpromised is the space that restored messages can certainly have. A checkpoint may leave them more of the free space.

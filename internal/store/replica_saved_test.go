@@ -117,34 +117,35 @@ func TestInstanceYieldsToReplicaOnWhichSavedMessagesFitBetter(t *testing.T) {
 	h.activateWith(replicas)
 	h.checkpoint()
 	h.GiveUpRetained()
-	const none, forMessages, forCheckpoints = 200_000, 3e6, 12e6 // they need about 1 MB, or 11 with checkpoints
-	const same, less, more, notReported = 4 << 20, 1 << 20, 8 << 20, 0
+	// The messages need about 1 MB, or 11 with checkpoints, or 15 without memory.
+	const none, forMessages, forCheckpoints, withoutMemory = 200_000, 3e6, 12e6, 16e6
 	for _, c := range []struct {
-		here, there, memoryLimit int64
-		want                     bool
+		here     int64
+		replicas []int64
+		want     bool
 	}{
-		{none, 2 * none, same, false},
-		{none, forMessages, same, true},
-		{none, forMessages, notReported, true},
-		{forMessages, 2 * forMessages, same, false},
-		{forMessages, forCheckpoints, same, true},
-		{forMessages, forCheckpoints, less, false},
-		{forMessages, forCheckpoints, notReported, false},
-		{forMessages, 2 * forCheckpoints, notReported, true},
-		{forMessages, none, more, true},
-		{forCheckpoints, forMessages, same, false},
-		{forCheckpoints, 2 * forCheckpoints, same, false},
+		{none, nil, false},
+		{none, []int64{2 * none}, false},
+		{none, []int64{forMessages, none}, true},
+		{forMessages, nil, false},
+		{forMessages, []int64{forCheckpoints, forCheckpoints}, false}, // their memory limits may be lower
+		{forMessages, []int64{withoutMemory, none}, false},            // either may win the election
+		{forMessages, []int64{withoutMemory, withoutMemory}, true},
+		{forCheckpoints, []int64{withoutMemory, withoutMemory}, false},
 	} {
 		disk.SetRoom(c.here)
-		replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: c.there}, MemoryLimit: c.memoryLimit}}
+		replicas.Reports = nil
+		for _, free := range c.replicas {
+			replicas.Reports = append(replicas.Reports, SpaceReport{Measurement: space.Measurement{Free: free}})
+		}
 		if got := h.BetterSuccessor(); got != c.want {
 			t.Errorf("%+v: the replica is better: %v", c, got)
 		}
 	}
 }
 
-// The instances differ in the space that they have promised to a checkpoint, and one in its memory limit.
-func TestNoTwoInstancesYieldToEachOther(t *testing.T) {
+// An instance with more free space may have less that is unpromised, and a replica may have another memory limit.
+func TestSpaceForCheckpointsDoesNotMakeInstancesYieldToEachOther(t *testing.T) {
 	type instance struct {
 		*handLog
 		disk     *errfs.FS
@@ -167,11 +168,8 @@ func TestNoTwoInstancesYieldToEachOther(t *testing.T) {
 		return instance{h, disk, replicas}
 	}
 	report := func(in instance, room int64) []SpaceReport {
-		in.disk.SetRoom(1 << 30) // Space would start a checkpoint on a short disk
-		report, _ := in.Space()
 		in.disk.SetRoom(room)
-		report.Measurement = in.s.disk.refresh().WithoutRetained().Disk()
-		return []SpaceReport{report}
+		return []SpaceReport{{Measurement: in.s.disk.refresh().WithoutRetained().Disk(), Index: in.Applied().Index}}
 	}
 	a, yieldsToLessFreeSpace := newInstance(1<<20, 3000), false
 	for _, b := range []instance{newInstance(1<<20, 1), newInstance(4<<20, 6000)} {
