@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A drill is a restore or a move that has the network to itself, so that no other fault can excuse a loss or a delay.
+// A drill is a restore, a move or a fault that has the network to itself, so that no other fault can excuse a loss or a delay.
 
 const (
 	rehostDrill   = "move a queue manager"
@@ -40,6 +40,7 @@ var drills = []operation{
 		return n.member && len(n.otherPartialRepositories()) > 0
 	}},
 	{name: newMemberDrill, drill: true, run: action.drillMoveToNewMember, applies: isOutside},
+	{name: lostControlDrill, drill: true, run: action.loseControlMessage, applies: isJoinedChild},
 }
 
 // The callers of these four functions hold world.mu, or run a drill.

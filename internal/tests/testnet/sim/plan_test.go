@@ -103,6 +103,9 @@ func generate(seed uint64) plan {
 	if r.IntN(2) == 0 {
 		p.addDrill(r)
 	}
+	if r.IntN(8) == 0 { // other operations rarely lose a control message
+		p.steps = append(p.steps, step{operation: lostControlDrill, node: r.IntN(len(p.nodes))})
+	}
 	return p
 }
 

@@ -26,12 +26,13 @@ const (
 	waitedForRoom         = "a hold resumed for lack of room on a transmission queue"
 	roomMade              = "the operator made room on a transmission queue, as advised"
 	guessDismissed        = "the operator ended the wait for a bystander, as advised"
+	controlSentAgain      = "a lost control message was sent again"
 )
 
 // loggedStates are those that a log entry shows.
 var loggedStates = map[string]string{
-	"the sequence numbers of a channel differed":   "AMQ9526",
-	"a lost control message was sent again":        "AMQ5828W",
+	"the sequence numbers of a channel differed": "AMQ9526",
+	controlSentAgain:                               "AMQ5828W",
 	"a new topic host awaited subscriptions":       "AMQ5827I",
 	"a received publication was dead-lettered":     "AMQ5882E",
 	"a recovery was ended by snapshots":            recoveryEnded,

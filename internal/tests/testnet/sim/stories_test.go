@@ -288,6 +288,7 @@ func TestDrills(t *testing.T) {
 		{joinDrill, newcomer, []string{heldAfterJoin, "With the hold off, a forgotten child"}},
 		{memberDrill, network(nodeShape{member: true, topicHost: true}, member, member, member),
 			[]string{heldAfterMemberJoined, "With the hold off, a restored member"}},
+		{lostControlDrill, twoChildren, []string{controlSentAgain}},
 	} {
 		t.Run(drill.name, func(t *testing.T) {
 			t.Parallel()
