@@ -25,6 +25,7 @@ type backlog struct {
 }
 
 // noteBacklog measures the queues. When the flow starts, no thread has claimed a message yet.
+// Each depth is read before taken, so a message that a thread is getting counts at least once.
 func (f *fanIn) noteBacklog(starting bool) {
 	b, e := &f.backlog, f.flow.engine
 	if starting {

@@ -148,13 +148,12 @@ func (r *reader) next() (found bool, err error) {
 	if !ordered {
 		g.admit = r.admit
 	}
-	if found, err = r.worker.session.get(r.flow.running, r.queue, g); !found {
+	if found, err = r.get(g); !found {
 		if ordered {
 			r.order.leave()
 		}
 		return false, err
 	}
-	r.setBusy()
 	defer r.inFlight.Add(-1)
 	if ordered {
 		done, err := r.awaitTurn(g)
@@ -165,6 +164,25 @@ func (r *reader) next() (found bool, err error) {
 	}
 	r.process(g)
 	return true, nil
+}
+
+// get counts the message before it leaves the queue. A backlog that is measured in between would otherwise miss it.
+func (r *reader) get(g *getRequest) (found bool, err error) {
+	counted := false
+	g.taking = func() {
+		if !counted {
+			counted = true
+			r.setBusy()
+		}
+	}
+	found, err = r.worker.session.get(r.flow.running, r.queue, g)
+	if found {
+		g.taking() // not every get lowers the depth of a private queue
+	} else if counted {
+		r.taken.Add(-1)
+		r.inFlight.Add(-1)
+	}
+	return found, err
 }
 
 func (r *reader) setBusy() {

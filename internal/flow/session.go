@@ -43,7 +43,7 @@ func (s *session) connect() (err error) {
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
 			Internal: s.internal, Essential: s.internal, SkipDamaged: true, Flow: true, WaitsFor: s.waitsFor,
-			Reserve: s.reserve, ReserveAbove: shortMessage,
+			Reserve: s.reserve, ReserveAbove: shortMessage, Taking: s.taking,
 		})
 	}
 	return err
@@ -55,6 +55,12 @@ func (s *session) reserve(size int) error {
 		g.refusal = g.admit(size)
 	}
 	return g.refusal
+}
+
+func (s *session) taking() {
+	if g := s.getting; g != nil && g.taking != nil {
+		g.taking()
+	}
 }
 
 func (s *session) open(q openQueue) (qmgr.Handle, error) {
@@ -88,6 +94,7 @@ type getRequest struct {
 	mover.Message
 	admit   func(size int) error // if set, waits for memory before a long message is read
 	refusal error                // from admit
+	taking  func()               // see qmgr.ConnectOptions
 }
 
 func newGet(options int32, msgID, correlID mqi.ID) *getRequest {
