@@ -25,7 +25,7 @@ type backlog struct {
 }
 
 // noteBacklog measures the queues. When the flow starts, no thread has claimed a message yet.
-// Each depth is read before taken, so a message that a thread is getting counts at least once.
+// It reads each depth before taken, so a message that is being got counts at least once. Counting it twice costs at most idleStall.
 func (f *fanIn) noteBacklog(starting bool) {
 	b, e := &f.backlog, f.flow.engine
 	if starting {

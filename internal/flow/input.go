@@ -154,7 +154,11 @@ func (r *reader) next() (found bool, err error) {
 		}
 		return false, err
 	}
+	r.inFlight.Add(1)
 	defer r.inFlight.Add(-1)
+	if r.flow.graph.Instances > 0 && r.saturated() {
+		r.flow.pool.nudge()
+	}
 	if ordered {
 		done, err := r.awaitTurn(g)
 		defer done()
@@ -166,31 +170,23 @@ func (r *reader) next() (found bool, err error) {
 	return true, nil
 }
 
-// get counts the message before it leaves the queue. A backlog that is measured in between would otherwise miss it.
+// get counts a message as taken before the queue's depth falls, so that noteBacklog cannot miss it.
 func (r *reader) get(g *getRequest) (found bool, err error) {
 	counted := false
 	g.taking = func() {
 		if !counted {
 			counted = true
-			r.setBusy()
+			r.worker.setBusy()
+			r.taken.Add(1)
 		}
 	}
 	found, err = r.worker.session.get(r.flow.running, r.queue, g)
 	if found {
-		g.taking() // not every get lowers the depth of a private queue
+		g.taking() // a browse or a get from a shared queue has not called it
 	} else if counted {
 		r.taken.Add(-1)
-		r.inFlight.Add(-1)
 	}
 	return found, err
-}
-
-func (r *reader) setBusy() {
-	r.worker.setBusy()
-	if r.inFlight.Add(1); r.flow.graph.Instances > 0 && r.saturated() {
-		r.flow.pool.nudge()
-	}
-	r.taken.Add(1)
 }
 
 // admit runs inside the get. A size of 0 means that the message has gone, and the get goes back to waiting.
