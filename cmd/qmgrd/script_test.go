@@ -55,10 +55,6 @@ func TestLongScripts(t *testing.T) {
 func runScripts(t *testing.T, long bool) {
 	files, _ := filepath.Glob("../../testdata/script/*.txt")
 	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(longScripts, filepath.Base(file)) != long })
-	runScriptFiles(t, files)
-}
-
-func runScriptFiles(t *testing.T, files []string) {
 	if len(files) == 0 {
 		t.Fatal("no scripts were found")
 	}
@@ -292,6 +288,20 @@ type daemonStatus struct {
 // qmgrd runs the binary with a data directory.
 func qmgrd(data string, stdin io.Reader, args ...string) ([]byte, error) {
 	return tool("qmgrd", data, stdin, args...)
+}
+
+// startWithScript starts QM1 in a new data directory, and runs a script on it.
+func startWithScript(t *testing.T, script string, flags ...string) (data string) {
+	t.Helper()
+	data = t.TempDir()
+	t.Cleanup(func() { testnet.KillAll(data) })
+	if _, err := qmgrd(data, nil, append([]string{"start", "QM1", "--create", "--detach"}, flags...)...); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := tool("runmqsc", data, strings.NewReader(script), "QM1"); err != nil {
+		t.Fatalf("%v\n%.2000s", err, out)
+	}
+	return data
 }
 
 func tool(name, data string, stdin io.Reader, args ...string) ([]byte, error) {
