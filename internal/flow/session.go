@@ -206,7 +206,7 @@ func (s *session) sidelineReply(source string, r aggr.Reply) (destination string
 	}
 	md.Report &^= mqi.MQRO_DISCARD_MSG // the message was delivered; only its processing failed
 	poison := mover.Undelivered{MD: md, Data: data, To: origin, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED}
-	if _, deadErr := mover.DeadLetter(s.ctx, s.conn, poison); deadErr != nil {
+	if _, deadErr := mover.DeadLetter(s.conn, poison); deadErr != nil {
 		return "", errors.Join(err, deadErr)
 	}
 	return deadq, nil

@@ -23,6 +23,22 @@ func (c *Conn) MakeEssential() { c.madeEssential.Store(true) }
 
 func (c *Conn) isEssential() bool { return c.opt.Essential || c.madeEssential.Load() }
 
+// stageIfMemoryAllows is stage, after checkMemory. A put that fails takes no get's place.
+func (p *putting) stageIfMemoryAllows() mqi.RC {
+	work, replaced := p.work(), int32(0)
+	if work != nil {
+		replaced = work.replaced
+	}
+	rc := p.checkMemory()
+	if rc == 0 {
+		rc = p.stage()
+	}
+	if rc != 0 && work != nil {
+		work.replaced = replaced
+	}
+	return rc
+}
+
 // checkMemory refuses a put that would add to a backlog on any of its queues.
 func (p *putting) checkMemory() mqi.RC {
 	membudget.BrakeSometimes()
@@ -34,7 +50,7 @@ func (p *putting) checkMemory() mqi.RC {
 }
 
 func (p *putting) addsToBacklog() bool {
-	b := backlogs{m: p.c.m, head: p.head, body: p.body}
+	b := backlogs{m: p.c.m, head: p.head, body: p.body, work: p.work()}
 	switch {
 	case p.h.list != nil:
 		return false // each queue's put asks
@@ -46,6 +62,14 @@ func (p *putting) addsToBacklog() bool {
 		return false
 	}
 	return b.at(p.to.queue)
+}
+
+// work returns the unit of work that the put will join, or nil if there is none yet.
+func (p *putting) work() *uow {
+	if !p.syncpoint() {
+		return nil
+	}
+	return p.c.work
 }
 
 // storesReply reports whether a flow moves a reply to its aggregation. That adds nothing, and only completing aggregations frees them.
@@ -67,14 +91,16 @@ type backlogs struct {
 	m        *Manager
 	head     *msghead.Head
 	body     []byte
+	work     *uow // that the put will join; may be nil
 	streamed bool // the message is the copy for a STREAMQ, of which no copy is made
 }
 
 func (b backlogs) at(q *Queue) bool {
-	var messages int
-	q.under(func() { messages = q.msgs.Len() })
-	if messages >= alarm.DeepQueue && b.m.Alarm.Refuses(alarm.Backlog) || messages > 0 && b.m.Alarm.Refuses(alarm.Put) {
-		return true
+	if b.hasBacklog(q) {
+		replaced := b.work.replaceGet(len(b.head.Props) + len(b.body))
+		if !replaced {
+			return true
+		}
 	}
 	stream := q.cfg.Load().streamQ
 	if stream == "" || b.streamed {
@@ -91,6 +117,46 @@ func (b backlogs) at(q *Queue) bool {
 	}
 	topic, _, err := b.m.topicOf(def.Get("TARGET"), "")
 	return err == nil && b.ofSubscribers(newPublication(b.m, topic, b.head, b.body))
+}
+
+// How many puts of a unit of work do not count towards the backlog of their queues. No consumer can get them before the commit, so
+// the unit would otherwise be refused however often it was repeated.
+const (
+	ownPutsWhenFull     = 10000 // the default MAXUMSGS
+	ownPutsWhenCritical = alarm.DeepQueue
+)
+
+func (b backlogs) hasBacklog(q *Queue) bool {
+	backlog, maxOwn := alarm.DeepQueue, ownPutsWhenFull
+	if b.m.Alarm.Refuses(alarm.Put) {
+		backlog, maxOwn = 1, ownPutsWhenCritical
+	} else if !b.m.Alarm.Refuses(alarm.Backlog) {
+		return false
+	}
+	var messages int
+	q.under(func() { messages = q.msgs.Len() })
+	if b.work == nil || len(b.work.puts) >= maxOwn || messages < backlog || messages-len(b.work.puts) >= backlog {
+		return messages >= backlog
+	}
+	for _, put := range b.work.puts {
+		if put.q == q && !put.cancelled {
+			messages--
+		}
+	}
+	return messages >= backlog
+}
+
+// replyGrowth is how much longer a message may be than the one that it replaces.
+const replyGrowth = 64 << 10
+
+// replaceGet lets a message of that length take the place of the next one that the unit has got, and reports whether there was such
+// a place. The commit then frees about as much memory as it takes, and a server can answer the requests that raised the alarm.
+func (u *uow) replaceGet(length int) bool {
+	if u == nil || int(u.replaced) >= len(u.gets) || length > int(u.gets[u.replaced].size)+replyGrowth {
+		return false
+	}
+	u.replaced++
+	return true
 }
 
 // atAddress leaves it to the put to report an address that cannot be resolved.
@@ -118,7 +184,7 @@ func (c *copier) checkForwards(p *publication, list []pubsub.Forward) mqi.RC {
 	if !c.m.Alarm.Refuses(anyPut) || c.publisher == nil || c.publisher.isEssential() || c.u.streamed {
 		return 0
 	}
-	b := backlogs{m: c.m, head: p.head, body: p.body}
+	b := backlogs{m: c.m, head: p.head, body: p.body, work: c.work}
 	for _, f := range list {
 		if f.Kind != pubsub.Owed && b.atAddress(f.QMgr, PublicationQueue) {
 			_ = c.publisher.refuseForMemory() // putting.failure finds the cause

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
@@ -42,4 +43,77 @@ func TestOnlyAFlowStoresRepliesDuringAnAlarm(t *testing.T) {
 	}
 	wantRC(t, putDuringAlarm(ConnectOptions{ApplType: mqi.MQAT_BROKER}), mqi.MQRC_STORAGE_NOT_AVAILABLE) // any client can claim the type
 	wantRC(t, putDuringAlarm(ConnectOptions{ApplType: mqi.MQAT_BROKER, Flow: true}), 0)
+}
+
+// alarmRig has a backlog on IN and on OUT, and an empty queue EMPTY.
+type alarmRig struct {
+	*psRig
+	in, out, empty Handle
+}
+
+func newAlarmRig(t *testing.T, level alarm.Level, commands ...string) *alarmRig {
+	r := &alarmRig{psRig: newPSRig(t)}
+	for _, command := range append([]string{"DEFINE QLOCAL(IN)", "DEFINE QLOCAL(OUT)", "DEFINE QLOCAL(EMPTY) MAXDEPTH(99999)"}, commands...) {
+		r.ok(command)
+	}
+	r.in, r.out = openFor(t, r.c, "IN", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED), openFor(t, r.c, "OUT", mqi.MQOO_OUTPUT)
+	r.empty = openFor(t, r.c, "EMPTY", mqi.MQOO_OUTPUT)
+	for range alarm.DeepQueue {
+		r.wantPut(r.in, 1, 0, 0)
+		r.wantPut(r.out, 1, 0, 0)
+	}
+	r.m.Alarm = new(alarm.Alarm)
+	r.m.Alarm.Set(alarm.Reading{Level: level, Limited: true, Limit: 1 << 30})
+	return r
+}
+
+func (r *alarmRig) wantPut(h Handle, length int, options int32, want mqi.RC) {
+	r.t.Helper()
+	_, err := tryPut(r.c, h, strings.Repeat("x", length), options)
+	wantRC(r.t, err, want)
+}
+
+func (r *alarmRig) getRequest() {
+	r.t.Helper()
+	_, _, err := tryGet(r.c, r.in, mqi.MQGMO_SYNCPOINT)
+	wantRC(r.t, err, 0)
+}
+
+func TestAServerAnswersDuringAnAlarm(t *testing.T) {
+	const refused = mqi.MQRC_STORAGE_NOT_AVAILABLE
+	for _, level := range []alarm.Level{alarm.Full, alarm.Critical} {
+		r := newAlarmRig(t, level)
+		r.wantPut(r.out, 1, mqi.MQPMO_SYNCPOINT, refused)
+		r.getRequest()
+		r.getRequest()
+		r.wantPut(r.out, 1, 0, refused) // the gets could be backed out
+		r.wantPut(r.out, 2*replyGrowth, mqi.MQPMO_SYNCPOINT, refused)
+		r.wantPut(r.out, replyGrowth, mqi.MQPMO_SYNCPOINT, 0)
+		r.wantPut(r.out, 1, mqi.MQPMO_SYNCPOINT, 0)
+		r.wantPut(r.out, 1, mqi.MQPMO_SYNCPOINT, refused)
+		wantRC(t, r.c.Commit(bg), 0)
+		r.wantPut(r.out, 1, mqi.MQPMO_SYNCPOINT, refused)
+	}
+}
+
+func TestAGetMakesRoomForOneCopyOfAPublication(t *testing.T) {
+	r := newAlarmRig(t, alarm.Normal, "DEFINE SUB(A) TOPICSTR('t') DEST(OUT)", "DEFINE SUB(B) TOPICSTR('t') DEST(OUT)")
+	topic := r.openTopic(r.c, "t")
+	r.m.Alarm.Set(alarm.Reading{Level: alarm.Full, Limited: true, Limit: 1 << 30})
+	r.getRequest()
+	r.wantPut(topic, 1, mqi.MQPMO_SYNCPOINT, mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	r.getRequest()
+	r.wantPut(topic, 1, mqi.MQPMO_SYNCPOINT, 0)
+}
+
+func TestAUnitsOwnPutsAreNoBacklog(t *testing.T) {
+	for level, limit := range map[alarm.Level]int{alarm.Full: ownPutsWhenFull, alarm.Critical: ownPutsWhenCritical} {
+		r := newAlarmRig(t, level, "ALTER QMGR MAXUMSGS(99999)")
+		for range limit {
+			r.wantPut(r.empty, 1, mqi.MQPMO_SYNCPOINT, 0)
+		}
+		r.wantPut(r.empty, 1, mqi.MQPMO_SYNCPOINT, mqi.MQRC_STORAGE_NOT_AVAILABLE)
+		wantRC(t, r.c.Commit(bg), 0)
+		r.wantPut(r.empty, 1, mqi.MQPMO_SYNCPOINT, mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	}
 }

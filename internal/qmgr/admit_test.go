@@ -205,7 +205,8 @@ var queueRoutes = map[string]queueRoute{
 	},
 	"deadletter": func(r *ruleRig) mqi.RC {
 		md, _ := r.message(0)
-		return rcOf(r.c.undeliverable(r.dest, md, r.body, "SOURCE", "", mqi.MQRC_Q_FULL, false))
+		r.ok("ALTER QMGR DEADQ(" + r.dest + ")")
+		return rcOf(r.c.Undeliverable(bg, md, r.body, "SOURCE", "", mqi.MQRC_Q_FULL, false))
 	},
 	"forwarded": func(r *ruleRig) mqi.RC {
 		r.forwarder.on = true

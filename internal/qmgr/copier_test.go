@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,6 +36,29 @@ ALLAVAIL/nondurable/NO  discard discard  discard  discard  2526     dropped
 ALLAVAIL/nondurable/YES dead    dead     dead     dead     dead     dropped
 ALLAVAIL/session/NO     discard discard  discard  discard  discard  dropped
 ALLAVAIL/session/YES    qos     qos      qos      qos      discard  dropped
+`
+
+// refusedCopiesWithoutDEADQ is the same table for a queue manager without a DEADQ, where a dead letter is on the last resort.
+const refusedCopiesWithoutDEADQ = `
+subscription            live    gathered late     prepared retained system
+ALL/durable/NO          2502    2502     2003     dead     2526     dropped
+ALL/durable/YES         2502    2502     2003     dead     2526     dropped
+ALL/nondurable/NO       2502    2502     2003     dead     2526     dropped
+ALL/nondurable/YES      2502    2502     2003     dead     2526     dropped
+ALL/session/NO          2502    2502     2003     dead     discard  dropped
+ALL/session/YES         2502    2502     2003     dead     discard  dropped
+ALLDUR/durable/NO       2502    2502     2003     dead     2526     dropped
+ALLDUR/durable/YES      2502    2502     2003     dead     2526     dropped
+ALLDUR/nondurable/NO    discard discard  discard  discard  2526     dropped
+ALLDUR/nondurable/YES   discard discard  discard  discard  2526     dropped
+ALLDUR/session/NO       discard discard  discard  discard  discard  dropped
+ALLDUR/session/YES      qos     qos      qos      qos      discard  dropped
+ALLAVAIL/durable/NO     discard discard  discard  discard  2526     dropped
+ALLAVAIL/durable/YES    discard discard  discard  discard  2526     dropped
+ALLAVAIL/nondurable/NO  discard discard  discard  discard  2526     dropped
+ALLAVAIL/nondurable/YES discard discard  discard  discard  2526     dropped
+ALLAVAIL/session/NO     discard discard  discard  discard  discard  dropped
+ALLAVAIL/session/YES    discard discard  discard  discard  discard  dropped
 `
 
 // copyRig has one subscription of some kind.
@@ -151,7 +175,7 @@ var copyOccasions = map[string]func(r *copyRig) error{
 // fate says what has become of the one copy.
 func (r *copyRig) fate(err error) string {
 	ledger := r.m.Discards()
-	dead, counted := r.curDepth("DLQ"), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
+	dead, counted := r.curDepth(cmp.Or(r.m.deadQ(), LastResortQueue)), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
 	discards := ledger.Count(discard.SubscriberUnavailable)
 	if r.kind == "session" {
 		discards = ledger.Count(discard.SessionFull)
@@ -172,8 +196,14 @@ func (r *copyRig) fate(err error) string {
 	}
 }
 
-func TestRefusedCopies(t *testing.T) {
-	tableCells(t, refusedCopies, 3*3*2, len(copyOccasions), func(t *testing.T, row, occasion, want string) {
+func TestRefusedCopies(t *testing.T) { checkRefusedCopies(t, refusedCopies, "DLQ") }
+
+func TestRefusedCopiesWithoutDEADQ(t *testing.T) {
+	checkRefusedCopies(t, refusedCopiesWithoutDEADQ, "")
+}
+
+func checkRefusedCopies(t *testing.T, table, deadQ string) {
+	tableCells(t, table, 3*3*2, len(copyOccasions), func(t *testing.T, row, occasion, want string) {
 		parts := strings.Split(row, "/")
 		rule, kind, useDLQ := parts[0], parts[1], parts[2]
 		for name, obstruct := range obstructions {
@@ -184,7 +214,7 @@ func TestRefusedCopies(t *testing.T) {
 				}
 				r := &copyRig{psRig: newPSRig(t), kind: kind, persistent: persistent, obstruct: obstruct}
 				r.ok("DEFINE QLOCAL(DLQ)")
-				r.ok("ALTER QMGR DEADQ(DLQ)")
+				r.ok("ALTER QMGR DEADQ('" + deadQ + "')")
 				r.ok(fmt.Sprintf("ALTER TOPIC(SYSTEM.BASE.TOPIC) PMSGDLV(%s) NPMSGDLV(%[1]s) USEDLQ(%s)", rule, useDLQ))
 				if got := r.fate(copyOccasions[occasion](r)); got != want {
 					t.Errorf("%s queue, persistent %t: got %s, want %s", name, persistent, got, want)

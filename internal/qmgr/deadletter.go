@@ -1,44 +1,166 @@
 package qmgr
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// Undeliverable does with a message what a mover does that cannot put it: it sends the exception report the message asks
-// for, then discards the message if it says so (MQRO_DISCARD_MSG), and else puts it on the dead-letter queue. All of
-// it is part of the connection's unit of work with sync. The error says that the message is nowhere: DEADQ is blank
-// (2085), or its queue does not take it; the mover must keep the message then.
-func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
-	return c.undeliverable(c.m.QmgrDef().Get("DEADQ"), md, body, queue, qmgr, why, sync)
+// What becomes of a message that cannot be delivered. Manager.dispose decides that for every mover, for the copier and for the
+// queue manager's own messages. TestDispose has the table.
+
+const opDeadLetter = "dead letter"
+
+var (
+	errNoDeadQ      = mqi.Wrap(opDeadLetter, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME, errors.New("the queue manager has no DEADQ"))
+	errOnDeadLetter = mqi.Wrap(opDeadLetter, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME, errors.New("the message is already on that queue"))
+)
+
+// undelivered is a message that its destination has refused.
+type undelivered struct {
+	head   *msghead.Head
+	body   []byte
+	to     mover.Destination
+	reason mqi.RC
+	mover.Policy
+
+	canBackOut bool // it was got under syncpoint, so it can wait for the end of an outage whatever its Stake
 }
 
-// lastResortQueue takes the persistent messages that SetAside cannot put on DEADQ.
-const lastResortQueue = "SYSTEM.DEAD.LETTER.QUEUE"
+func (d *undelivered) persistent() bool { return d.head.MD.Persistence == mqi.MQPER_PERSISTENT }
 
-// SetAside is Undeliverable, under syncpoint, for a message that would block a system queue for good. Without a usable
-// DEADQ a persistent one goes to SYSTEM.DEAD.LETTER.QUEUE. It returns the queue that it used.
-func (c *Conn) SetAside(md *mqi.MD, body []byte, queue string, why mqi.RC) (dlq string, err error) {
-	dlq = c.m.QmgrDef().Get("DEADQ")
-	if err = c.undeliverable(dlq, md, body, queue, "", why, true); err == nil || md.Persistence != mqi.MQPER_PERSISTENT {
-		return dlq, err
+// dispose adds to u what becomes of a message: it goes to DEADQ, or to the last resort, or is discarded. After an error nothing has
+// been added, and the caller must let the message wait, or refuse its put.
+func (m *Manager) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
+	deadQ, obstacle := m.putOnDeadQ(u, d)
+	if obstacle == nil {
+		return mover.Outcome{Queue: deadQ}, nil
 	}
-	return lastResortQueue, c.undeliverable(lastResortQueue, md, body, queue, "", why, true)
+	waitsForOutage := d.canBackOut && d.Stake != mover.BlocksQueue && mover.ClassOf(obstacle).MustWait()
+	if d.Stake == mover.CanWait || waitsForOutage {
+		return mover.Outcome{}, obstacle
+	}
+	if d.Stake != mover.Expendable {
+		obstacle = m.putOnLastResort(u, d)
+		if obstacle == nil {
+			return mover.Outcome{Queue: LastResortQueue}, nil
+		}
+	}
+	if d.Stake == mover.BlocksQueue && (d.persistent() || d.Drop == nil) {
+		return mover.Outcome{}, obstacle
+	}
+	if d.Drop != nil {
+		event := *d.Drop
+		event.Count = 1
+		event.Detail = cmp.Or(event.Detail, fmt.Sprintf("queue %s refused a message with %s", d.to.Name(), d.reason.Name()))
+		event.Detail += ", and it cannot be dead-lettered: " + obstacle.Error()
+		u.discards = append(u.discards, event)
+	}
+	return mover.Outcome{Dropped: obstacle}, nil
 }
 
-func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
-	const op = "dead letter"
-	if err := c.begin(op, queue); err != nil {
-		return err
+func (m *Manager) deadQ() string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
+
+func (m *Manager) putOnDeadQ(u *uow, d *undelivered) (queue string, err error) {
+	if d.NoDeadQ != nil {
+		return "", d.NoDeadQ
+	}
+	queue = m.deadQ()
+	if queue == "" {
+		return "", errNoDeadQ
+	}
+	head, body := m.deadLetter(d)
+	if rc := m.putAs(u, queue, "", head, body); rc != 0 {
+		return "", mqi.E(opDeadLetter, queue, rc)
+	}
+	return queue, nil
+}
+
+// deadLetter returns the message with a dead-letter header, in new memory.
+func (m *Manager) deadLetter(d *undelivered) (*msghead.Head, []byte) {
+	out := *d.head
+	date, tod := msghead.PutDateTime(m.opt.Clock.Now())
+	var header []byte
+	out.MD, header = xmitq.Bury(&d.head.MD, xmitq.DeadLetter{Reason: int32(d.reason), DestQName: d.to.Name(),
+		DestQMgrName: cmp.Or(d.to.QMgr, m.opt.Name), PutApplType: mqi.MQAT_QMGR,
+		PutApplName: mqi.Cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH), PutDate: date, PutTime: tod}, m.ccsid())
+	return &out, append(header, d.body...)
+}
+
+// disposeGenerated disposes of a message that the queue manager has made. That never fails the call that caused the message, so
+// d.Stake must allow a discard.
+func (m *Manager) disposeGenerated(u *uow, what string, d undelivered) {
+	d.Drop = &discard.Event{Reason: discard.Generated, Object: d.to.Queue,
+		Detail: fmt.Sprintf("%s dropped: its queue gave %s", what, d.reason.Name())}
+	_, _ = m.dispose(u, &d)
+}
+
+// Undeliverable is Dispose for a caller that keeps the message if DEADQ does not take it.
+func (c *Conn) Undeliverable(_ context.Context, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
+	_, err := c.Dispose(mover.Undelivered{MD: *md, Data: body, To: mover.Destination{Queue: queue, QMgr: qmgr}, Reason: why,
+		NoSyncpoint: !sync})
+	return err
+}
+
+// Dispose sends the exception report that an undeliverable message asks for. It then discards the message if it has MQRO_DISCARD_MSG,
+// and otherwise follows its policy. After an error the caller must keep the message.
+func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error) {
+	name, sync := msg.To.Name(), !msg.NoSyncpoint
+	if err := c.begin(opDeadLetter, name); err != nil {
+		return outcome, err
 	}
 	defer c.verb.Unlock()
+	head := c.headOfUndelivered(&msg.MD)
+	reports := c.m.exceptionReports(head, msg.Data, msg.Reason)
+	u := &uow{}
+	if sync {
+		if rc := c.room(1 + len(reports)); rc != 0 {
+			return outcome, mqi.E(opDeadLetter, name, rc)
+		}
+		u = c.begun()
+	} else {
+		defer c.m.leftover(u)
+	}
+	if MayDiscard(&msg.MD, msg.Reason) {
+		u.discardOne(discard.ReportOption, name)
+	} else {
+		outcome, err = c.m.dispose(u, &undelivered{head: head, body: msg.Data, to: msg.To, reason: msg.Reason, Policy: msg.Policy,
+			canBackOut: sync})
+		if err != nil {
+			return outcome, err
+		}
+	}
+	for _, r := range reports {
+		if c.opt.Partner != "" {
+			r.who, r.more = c.putter(&msg.MD)
+		}
+		c.m.sendReport(u, r)
+	}
+	if !sync {
+		traceSource{conn: c}.describePuts(u.puts)
+		return outcome, storeReason(opDeadLetter, name, c.m.commit(u))
+	}
+	u.n += len(reports)
+	if outcome.Queue != "" {
+		u.n++
+	}
+	c.noteWork()
+	return outcome, nil
+}
+
+// headOfUndelivered completes the descriptor of a message that may never have been put.
+func (c *Conn) headOfUndelivered(md *mqi.MD) *msghead.Head {
 	now := c.m.opt.Clock.Now()
 	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
-	if head.MD.PutDate == "" { // a message that never had a context
+	if head.MD.PutDate == "" {
 		c.identityContext(&head.MD)
 		c.originContext(&head.MD, now)
 	}
@@ -46,47 +168,7 @@ func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr st
 		head.MD.MsgID = c.m.newID("AMQ ")
 	}
 	c.characters(&head.MD)
-	reports := c.m.exceptionReports(head, body, why)
-	if sync {
-		if rc := c.room(1 + len(reports)); rc != 0 {
-			return mqi.E(op, queue, rc)
-		}
-	}
-	u := &uow{}
-	if sync {
-		u = c.begun()
-	} else {
-		defer c.m.leftover(u)
-	}
-	n := len(reports)
-	if !MayDiscard(md, why) {
-		if objdef.Blank(dlq) {
-			return mqi.E(op, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME)
-		}
-		if qmgr == "" {
-			qmgr = c.m.opt.Name
-		}
-		dead, deadBody := c.m.deadLetter(why, queue, qmgr, head, body)
-		if rc := c.m.putAs(u, dlq, "", dead, deadBody); rc != 0 {
-			return mqi.E(op, dlq, rc)
-		}
-		n++
-	} else {
-		u.discardOne(discard.ReportOption, queue)
-	}
-	for _, r := range reports {
-		if c.opt.Partner != "" {
-			r.who, r.more = c.putter(md)
-		}
-		c.m.sendReport(u, r)
-	}
-	if sync {
-		u.n += n
-		c.noteWork()
-		return nil
-	}
-	traceSource{conn: c}.describePuts(u.puts)
-	return storeReason(op, queue, c.m.commit(u))
+	return head
 }
 
 // exceptionReports make the report that a message could not be delivered.

@@ -283,7 +283,7 @@ func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
 	head, data, header, err := delaymsg.Unwrap(&msghead.Head{MD: got.MD}, got.Data)
 	if err != nil {
 		d.logFailure(delaymsg.Queue, err, 1)
-		_, err = mover.DeadLetter(d.m.ctx, c, mover.Undelivered{MD: got.MD, Data: got.Data, To: mover.Destination{Queue: delaymsg.Queue},
+		_, err = mover.DeadLetter(c, mover.Undelivered{MD: got.MD, Data: got.Data, To: mover.Destination{Queue: delaymsg.Queue},
 			Reason: mqi.MQRC_FORMAT_ERROR})
 		return err
 	}
@@ -305,7 +305,7 @@ func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
 		return err
 	}
 	d.logFailure(name, err, 1)
-	_, err = mover.DeadLetter(d.m.ctx, c, mover.Undelivered{MD: head.MD, Data: data, To: to, Reason: mover.Reason(err)})
+	_, err = mover.DeadLetter(c, mover.Undelivered{MD: head.MD, Data: data, To: to, Reason: mover.Reason(err)})
 	return err
 }
 

@@ -258,7 +258,7 @@ func (g *getting) removals(refs []getRef, f *found) []getRef {
 		if g.alone == nil && len(rec.Body) > pinnedBody {
 			rec.Head = slices.Clone(rec.Head)
 		}
-		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.Seq, pers: x.e.Logged(), head: rec.Head, back: backouts})
+		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.Seq, size: x.e.Size, pers: x.e.Logged(), head: rec.Head, back: backouts})
 	}
 	return refs
 }

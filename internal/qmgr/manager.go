@@ -100,6 +100,8 @@ type Manager struct {
 	tracer   tracer
 	keyQuota *membudget.Quota // for the selector indexes of all queues
 
+	lastResortLogged atomic.Int64 // in Unix nanoseconds
+
 	units  atomic.Uint64 // of work that connections began
 	resets resets
 	cfgs   cfgShare

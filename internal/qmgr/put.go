@@ -97,10 +97,7 @@ func (p *putting) send() error {
 	defer p.release()
 	p.commitEarlierBatch()
 	p.c.awaitedCopy = nil
-	if rc := p.checkMemory(); rc != 0 {
-		return p.failure(rc)
-	}
-	if rc := p.stage(); rc != 0 {
+	if rc := p.stageIfMemoryAllows(); rc != 0 {
 		return p.failure(rc)
 	}
 	if u := p.unit; u != nil && p.c.m.opt.Trace.Observed() {

@@ -1,18 +1,12 @@
 package qmgr
 
 import (
-	"cmp"
-	"fmt"
-
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// What the queue manager puts in front of a message that doesn't go to its queue: MQXQH on a transmission queue, MQDLH
-// on the dead-letter queue. The structures are built by package xmitq.
+// The MQXQH that a message has on a transmission queue. Package xmitq builds the structure.
 
 // ccsid is the queue manager's coded character set.
 func (m *Manager) ccsid() int32 { return m.limits().ccsid }
@@ -50,30 +44,4 @@ func (m *Manager) propsToData(h *msghead.Head, body []byte) []byte {
 	}
 	h.Props = nil
 	return body
-}
-
-// deadLetter puts a dead-letter header in front of a message.
-func (m *Manager) deadLetter(rc mqi.RC, qName, qmName string, h *msghead.Head, body []byte) (*msghead.Head, []byte) {
-	out := *h
-	date, tod := msghead.PutDateTime(m.opt.Clock.Now())
-	var hdr []byte
-	out.MD, hdr = xmitq.Bury(&h.MD, xmitq.DeadLetter{Reason: int32(rc), DestQName: qName, DestQMgrName: qmName,
-		PutApplType: mqi.MQAT_QMGR, PutApplName: mqi.Cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH), PutDate: date,
-		PutTime: tod}, m.ccsid())
-	return &out, append(hdr, body...)
-}
-
-// bury puts a generated message on the dead-letter queue as part of u, or discards it if that fails.
-func (m *Manager) bury(u *uow, what string, rc mqi.RC, qName, qmName string, h *msghead.Head, body []byte) {
-	obstacle := "DEADQ is blank"
-	if dlq := m.QmgrDef().Get("DEADQ"); !objdef.Blank(dlq) {
-		dead, deadBody := m.deadLetter(rc, qName, cmp.Or(qmName, m.opt.Name), h, body)
-		refusal := m.putAs(u, dlq, "", dead, deadBody)
-		if refusal == 0 {
-			return
-		}
-		obstacle = fmt.Sprintf("%s gave %s", dlq, refusal.Name())
-	}
-	u.discards = append(u.discards, discard.Event{Reason: discard.Generated, Count: 1, Object: qName,
-		Detail: fmt.Sprintf("%s dropped: its queue gave %s, and %s", what, rc.Name(), obstacle)})
 }

@@ -127,8 +127,8 @@ func (c *Conn) publishedReports(head *msghead.Head) {
 	}
 }
 
-// sendReport puts a report in the unit of work. When the reply-to queue cannot take it, or is not for the user, it goes to the
-// dead-letter queue, and when that cannot either, it is dropped: a report never fails the call that made it. One that says
+// sendReport puts a report in the unit of work. When the reply-to queue cannot take it, or is not for the user, it is
+// dead-lettered or dropped: a report never fails the call that made it. One that says
 // MQRO_DISCARD_MSG itself, as who asked for it wanted, is dropped at once.
 func (m *Manager) sendReport(u *uow, r *report) {
 	rc := m.mayPutFor("report", r)
@@ -146,8 +146,20 @@ func (m *Manager) sendReport(u *uow, r *report) {
 		return
 	}
 	if rc != 0 {
-		m.bury(u, "report message", rc, r.queue, r.qmgr, r.head, r.body)
+		m.disposeGenerated(u, "report message", undelivered{head: r.head, body: r.body, to: mover.Destination{Queue: r.queue, QMgr: r.qmgr},
+			reason: rc, Policy: mover.Policy{Stake: r.stake(rc)}})
 	}
+}
+
+// stake says whether an undeliverable report is worth the last resort. An exception report may hold all that is left of its
+// message, and a persistent one may be a receipt. A report that its user may not put must not get a second chance as a dead letter.
+func (r *report) stake(refusal mqi.RC) mover.Stake {
+	md := &r.head.MD
+	onlyInforms := md.Feedback == mqi.MQFB_COA || md.Feedback == mqi.MQFB_COD || md.Feedback == mqi.MQFB_EXPIRATION
+	if refusal == mqi.MQRC_NOT_AUTHORIZED || onlyInforms && md.Persistence != mqi.MQPER_PERSISTENT {
+		return mover.Expendable
+	}
+	return mover.CannotWait
 }
 
 // MayDiscard reports whether an undeliverable message is discarded instead of dead-lettered. A persistent one is kept if only

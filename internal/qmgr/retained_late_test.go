@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -91,7 +90,7 @@ func TestARequiredLateCopyFailsTheWholeCommit(t *testing.T) {
 }
 
 func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
-	for deadq, want := range map[string]string{"DLQ": "1 dead, 0 discarded", "' '": "0 dead, 1 discarded"} {
+	for deadq, want := range map[string]string{"DLQ": "1 dead, 0 kept", "' '": "0 dead, 1 kept"} {
 		r := newPSBoltRig(t)
 		r.ok("DEFINE QLOCAL(DLQ)")
 		r.ok("ALTER QMGR DEADQ(" + deadq + ")")
@@ -100,7 +99,7 @@ func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
 			wantRC(t, tryPub(c, "fx", "1", retainInWork, persistent), 0)
 			r.subscriber("LATE", "fx", "MAXDEPTH(0)", "")
 		})
-		if got := fmt.Sprintf("%d dead, %d discarded", r.curDepth("DLQ"), r.m.Discards().Count(discard.SubscriberUnavailable)); got != want {
+		if got := fmt.Sprintf("%d dead, %d kept", r.curDepth("DLQ"), r.curDepth(LastResortQueue)); got != want {
 			t.Errorf("DEADQ(%s): %s, want %s", deadq, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/attrvalue"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Triggering: when a message on a local queue makes the queue manager put a trigger message on the initiation queue.
@@ -155,7 +156,8 @@ func (m *Manager) fire(u *uow, list []*firing) {
 			rc = m.putAs(u, f.initq, "", head, body)
 		}
 		if rc != 0 {
-			m.bury(u, "trigger message", rc, f.initq, "", head, body)
+			m.disposeGenerated(u, "trigger message", undelivered{head: head, body: body, to: mover.Destination{Queue: f.initq}, reason: rc,
+				Policy: mover.Policy{Stake: mover.Expendable}}) // the queue triggers again
 		}
 	}
 	u.fired = nil

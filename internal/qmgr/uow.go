@@ -45,6 +45,7 @@ type uow struct {
 	summary              *unitSummary // nil unless a connection began the unit
 	notedPuts, notedGets int32        // entries that Conn.noteWork has seen
 	spillCheck           int32        // unspilled bytes at which spillUnit looks at memory again
+	replaced             int32        // gets whose place a put has taken during a memory alarm; see replaceGet
 	stored               int32        // the first so many puts are in the store already; see storeEarly
 
 	// The flags are together to avoid padding: every put allocates a unit.

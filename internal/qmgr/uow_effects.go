@@ -50,6 +50,7 @@ type getRef struct {
 	slot uint32
 	back int32 // backout count as got
 	seq  store.Seq
+	size uint32 // of the body, if an application's call got it
 	pers bool
 	head []byte // as got; for the backout count
 

@@ -6,16 +6,17 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
-// RejectDetached moves the one message that a unit has got to its queue's BOQNAME, or else to DEADQ, and commits the
-// unit. It returns the queue that it used. The queue manager makes the put, so the message keeps its context. If neither
-// queue takes the message, the unit is backed out. The unit has ended in every case.
-func (c *Conn) RejectDetached(d *Detached, why mqi.RC) (queue string, err error) {
+// RejectDetached moves the one message that a unit has got to its queue's BOQNAME, or else disposes of it by the policy, and commits
+// the unit. It returns the queue that it used, which is blank after a discard. The queue manager makes the put, so the message keeps
+// its context. After an error the unit is backed out. The unit has ended in every case.
+func (c *Conn) RejectDetached(d *Detached, why mqi.RC, policy mover.Policy) (queue string, err error) {
 	const op = "requeue"
 	err = c.endDetached(op, []*Detached{d}, func(u *uow) (err error) {
 		defer c.m.leftover(u)
-		if queue, err = c.requeue(op, u, why); err != nil {
+		if queue, err = c.requeue(op, u, why, policy); err != nil {
 			u.ended = true
 			c.m.undo(u, c.opt.ApplName)
 			return err
@@ -27,7 +28,7 @@ func (c *Conn) RejectDetached(d *Detached, why mqi.RC) (queue string, err error)
 }
 
 // requeue adds the put of RejectDetached to u.
-func (c *Conn) requeue(op string, u *uow, why mqi.RC) (queue string, err error) {
+func (c *Conn) requeue(op string, u *uow, why mqi.RC, policy mover.Policy) (queue string, err error) {
 	if len(u.gets) != 1 {
 		return "", mqi.E(op, "", mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
@@ -62,15 +63,16 @@ func (c *Conn) requeue(op string, u *uow, why mqi.RC) (queue string, err error) 
 		}
 		err = mqi.E(op, queue, rc)
 	}
-	if queue = strings.TrimSpace(c.m.QmgrDef().Get("DEADQ")); queue == "" || queue == source.Name {
-		if err != nil { // the failure of BOQNAME is what the administrator has to fix
-			return "", err
-		}
-		return "", mqi.E(op, cmp.Or(queue, "DEADQ"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
+	if source.Name == c.m.deadQ() {
+		policy.NoDeadQ = errOnDeadLetter
 	}
-	dead, body := c.m.deadLetter(why, source.Name, c.m.opt.Name, head, rec.Body)
-	if rc := c.m.putAs(u, queue, "", dead, body); rc != 0 {
-		return "", mqi.E(op, queue, rc)
+	outcome, obstacle := c.m.dispose(u, &undelivered{head: head, body: rec.Body, to: mover.Destination{Queue: source.Name}, reason: why,
+		Policy: policy})
+	switch obstacle {
+	case nil:
+		return outcome.Queue, nil
+	case errNoDeadQ, errOnDeadLetter:
+		return "", cmp.Or(err, obstacle) // a failure of BOQNAME is what the administrator has to fix
 	}
-	return queue, nil
+	return "", obstacle
 }

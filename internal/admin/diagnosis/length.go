@@ -57,6 +57,10 @@ func (e *Examiner) fateOfUnsent(channel string, put *trace.Event) string {
 	case usesDeadQueue && (refusal == 0 || refusal == mqi.MQRC_Q_TYPE_ERROR): // it may be an alias
 		return "it would go to the dead-letter queue " + deadQueue + " here, if that accepts it"
 	case fast && !put.Persistent && source != nil && source.Get("NPMCLASS") != "HIGH":
+		_, lastRefusal := objdef.Availability(QueueDef(e.Manager, qmgr.LastResortQueue))
+		if usesDeadQueue && lastRefusal == 0 {
+			return "it would go to " + qmgr.LastResortQueue + " here, because it is nonpersistent and there is no usable DEADQ"
+		}
 		return "it would be discarded here, because it is nonpersistent and the channel has no usable dead-letter queue"
 	}
 	return "it would block the channel, which has no usable dead-letter queue"

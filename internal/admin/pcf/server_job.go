@@ -1,6 +1,7 @@
 package pcf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,15 +61,15 @@ func (j *job) run() {
 		}
 	}()
 	if j.md.BackoutCount >= maxBackouts {
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRC_BACKED_OUT, "it was backed out repeatedly")
+		j.rejectCommand(mqi.MQRC_BACKED_OUT, "it was backed out repeatedly")
 		return
 	}
 	if len(j.body) > maxCommand {
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRCCF_MSG_LENGTH_ERROR, "it is too long to be a command")
+		j.rejectCommand(mqi.MQRCCF_MSG_LENGTH_ERROR, "it is too long to be a command")
 		return
 	}
 	if j.md.MsgType == mqi.MQMT_REPORT { // its text is a stranger's, its user whoever it is about
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRCCF_CFH_TYPE_ERROR, "a report message is not a command")
+		j.rejectCommand(mqi.MQRCCF_CFH_TYPE_ERROR, "a report message is not a command")
 		return
 	}
 	var q *Request
@@ -124,7 +125,7 @@ func (j *job) execute(q *Request) *attr.Reply {
 func (j *job) refuse(err error) {
 	_, rc := mqi.Reason(err)
 	if !j.wantsReply() {
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", rc, err.Error())
+		j.rejectCommand(rc, err.Error())
 		return
 	}
 	m := ErrorResponse(&j.head, err)
@@ -153,7 +154,8 @@ func (j *job) reply(m *mqi.CFMsg) {
 	md.Encoding, md.CodedCharSetID = coding.Encoding, coding.CCSID
 	if err = j.put(&md, body); err != nil && j.err == nil {
 		_, rc := mqi.Reason(err)
-		j.bury(&md, body, j.md.ReplyToQ, j.md.ReplyToQMgr, rc, err.Error())
+		to := mover.Destination{Queue: strings.TrimSpace(j.md.ReplyToQ), QMgr: strings.TrimSpace(j.md.ReplyToQMgr)}
+		j.dispose(mover.Undelivered{MD: md, Data: body, To: to, Reason: rc, Policy: mover.Policy{Stake: mover.Expendable}}, err.Error())
 	}
 	if j.pending++; j.pending >= replyBatch {
 		j.commit()
@@ -239,38 +241,45 @@ func (j *job) openReply() error {
 	return j.outErr
 }
 
-// bury puts what has no other place on the dead-letter queue. Without one it is gone, and the log says so: the command was
-// executed, so it must not come again for the sake of its reply.
-func (j *job) bury(md *mqi.MD, body []byte, queue, manager string, rc mqi.RC, why string) {
-	err := j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(manager), rc, true)
-	if _, full := mqi.Reason(err); full == mqi.MQRC_SYNCPOINT_LIMIT_REACHED && j.pending > 0 {
-		if j.commit(); j.err != nil {
+// rejectCommand dead-letters a message that cannot be run.
+func (j *job) rejectCommand(rc mqi.RC, why string) {
+	j.dispose(mover.Undelivered{MD: *j.md, Data: j.body, To: mover.Destination{Queue: j.s.m.CommandQueue()}, Reason: rc,
+		Policy: mover.Policy{Stake: mover.BlocksQueue}}, why)
+}
+
+// dispose dead-letters a command or a reply. If that fails, the message is discarded and logged: a command must neither block the
+// command queue, nor run again for the sake of its reply.
+func (j *job) dispose(msg mover.Undelivered, why string) {
+	outcome, err := j.c.Dispose(msg)
+	if mover.Reason(err) == mqi.MQRC_SYNCPOINT_LIMIT_REACHED && j.pending > 0 {
+		j.commit()
+		if j.err != nil {
 			return
 		}
-		err = j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(manager), rc, true)
+		outcome, err = j.c.Dispose(msg)
 	}
-	switch {
-	case err != nil && ended(j.c): // nothing is lost: all of it is backed out
+	if err != nil && ended(j.c) { // nothing is lost: all of it is backed out
 		j.err = err
 		return
-	case err != nil:
-		j.c.DiscardOnCommit(discard.Event{Reason: discard.Generated, Count: 1, Object: strings.TrimSpace(queue), Detail: why})
+	}
+	obstacle := cmp.Or(err, outcome.Dropped)
+	if obstacle != nil {
+		j.c.DiscardOnCommit(discard.Event{Reason: discard.Generated, Count: 1, Object: msg.To.Queue, Detail: why})
 	}
 	if j.mute {
 		return
 	}
-	j.mute = true // of many replies that meet the same obstacle the first is told about
-	ev := j.s.log.Warn().Str("user", j.md.UserIdentifier).Str("queue", strings.TrimSpace(queue)).Int32("rc", int32(rc)).Str("why", why)
-	if err != nil {
-		ev.Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("a command server message was discarded: " +
+	j.mute = true // of many replies that meet the same obstacle, only the first is logged
+	ev := j.s.log.Warn().Str("user", j.md.UserIdentifier).Str("queue", msg.To.Queue).Int32("rc", int32(msg.Reason)).Str("why", why)
+	switch {
+	case obstacle != nil:
+		ev.Str(obs.FieldAMQ, "AMQ8507E").Err(obstacle).Msg("a command server message was discarded: " +
 			"it could not be put on its destination or on the dead-letter queue")
-		return
-	}
-	if qmgr.MayDiscard(md, rc) {
+	case outcome.Queue == "":
 		ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was discarded, as its report options ask")
-		return
+	default:
+		ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was put on the dead-letter queue " + outcome.Queue)
 	}
-	ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was put on the dead-letter queue")
 }
 
 // commit makes what was done so far last.

@@ -80,8 +80,8 @@ func (e *Engine) initiate(c *qmgr.Conn, h qmgr.Handle, queue string) error {
 
 // rejectTrigger disposes of a message that is not a trigger message. An error means that it must stay on its queue.
 func (e *Engine) rejectTrigger(c *qmgr.Conn, m *mover.Message, queue string) error {
-	o, err := mover.DeadLetter(e.ctx, c, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: queue}, Reason: mqi.MQFB_TM_ERROR,
-		SystemQueue: true, Drop: &discard.Event{Reason: discard.SystemQueue, Object: queue}})
+	o, err := mover.DeadLetter(c, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: queue}, Reason: mqi.MQFB_TM_ERROR,
+		Policy: mover.Policy{Stake: mover.BlocksQueue, Drop: &discard.Event{Reason: discard.SystemQueue, Object: queue}}})
 	if err != nil {
 		return fmt.Errorf("a persistent message is not a trigger message and cannot be dead-lettered: %w", err)
 	}

@@ -1,20 +1,15 @@
 package channel
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
@@ -194,61 +189,4 @@ func (s *session) started() {
 	if s.recreated && s.e.PartnerRecreated != nil {
 		s.e.PartnerRecreated(s.partner.QMgr)
 	}
-}
-
-// deadLetter disposes of a message as its report options and USEDLQ direct. An error means that the batch must be backed
-// out. A fast message cannot be backed out, so it is dropped instead.
-func (s *session) deadLetter(ctx context.Context, m *Message, why mqi.RC, fast bool) error {
-	what := fmt.Sprintf("cannot deliver a message for queue %s on %s: %s", m.RemoteQName, cmp.Or(m.RemoteQMgrName, s.e.qm.Name()), reasonText(why))
-	outcome := "discarded, as its report options ask"
-	var err error
-	if !qmgr.MayDiscard(&m.MD, why) {
-		outcome, err = "put on the dead-letter queue", s.mayUseDeadLetterQueue(ctx)
-		if fast {
-			s.undeliveredFast = true
-		} else {
-			s.undeliveredInBatch = true
-		}
-	}
-	if err == nil {
-		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}
-		_, err = mover.DeadLetter(ctx, s.conn, mover.Undelivered{MD: m.MD, Data: m.Body, To: to, Reason: why, NoSyncpoint: fast})
-	}
-	switch {
-	case err != nil && !fast:
-		return putFailed.because("%s; nor dead-letter it: %v", what, err)
-	case err != nil:
-		outcome = fmt.Sprintf("nonpersistent and is dropped under NPMSPEED(FAST): %v", err)
-		s.e.qm.Discarded(discard.Event{Reason: discard.FastUndeliverable, Count: 1, Object: s.name, Detail: what})
-	}
-	if entry := what + ". The message is " + outcome; fast {
-		s.logDeadLetters(entry)
-	} else {
-		s.deadLetters = append(s.deadLetters, entry)
-	}
-	return nil
-}
-
-func (s *session) logDeadLetters(entries ...string) {
-	for _, entry := range entries {
-		s.agent.ch.totals.deadLetters.Add(1)
-		s.e.logf(s.endpoint, "AMQ9544W", "%s", entry)
-	}
-}
-
-func (s *session) mayUseDeadLetterQueue(ctx context.Context) error {
-	name := s.e.qm.QmgrDef().Get("DEADQ")
-	switch {
-	case s.def.text("USEDLQ") == "NO":
-		return errors.New("the channel has USEDLQ(NO)")
-	case s.def.typ.sends() && qmgr.IsShared(s.e.lookup(objdef.ClassQueue, name)):
-		return errors.New("a sender cannot use a shared dead-letter queue")
-	case objdef.Blank(name):
-		return errors.New("the queue manager has no DEADQ")
-	}
-	h, err := s.conn.Open(ctx, descriptor(name, ""), mqi.MQOO_OUTPUT)
-	if err != nil {
-		return err
-	}
-	return s.conn.Close(ctx, h, mqi.MQCO_NONE)
 }

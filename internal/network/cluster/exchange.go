@@ -158,8 +158,9 @@ func (kept) Error() string { return "a message cannot be dead-lettered" }
 
 func (r *repository) reject(c *session, m *message, why error) error {
 	r.s.counters.rejected.Add(1)
-	o, err := mover.DeadLetter(c.ctx, c.Conn, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: commandQueue},
-		Reason: mqi.MQFB_NOT_A_REPOSITORY_MSG, SystemQueue: true, Drop: &discard.Event{Reason: discard.SystemQueue, Object: commandQueue, Detail: why.Error()}})
+	drop := &discard.Event{Reason: discard.SystemQueue, Object: commandQueue, Detail: why.Error()}
+	o, err := mover.DeadLetter(c.Conn, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: commandQueue},
+		Reason: mqi.MQFB_NOT_A_REPOSITORY_MSG, Policy: mover.Policy{Stake: mover.BlocksQueue, Drop: drop}})
 	if err != nil {
 		r.s.warn("a malformed message stays on %s (%v), because it cannot be dead-lettered: %v. Set DEADQ to a usable queue", commandQueue, why, err)
 		return kept{m.Token}

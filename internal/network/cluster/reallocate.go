@@ -164,7 +164,7 @@ func (r *reallocation) place(p *parcel) error {
 			r.conn.DiscardOnCommit(discard.Event{Reason: discard.RepositoryMessage, Count: 1, Object: r.from.name})
 		case !ok:
 			r.s.warn("cluster-sender %s is no longer defined; its messages with no other destination go to the dead-letter queue", r.from.name)
-			_, err = mover.DeadLetter(r.conn.ctx, r.conn.Conn, mover.Undelivered{MD: header.MD, Data: body,
+			_, err = mover.DeadLetter(r.conn.Conn, mover.Undelivered{MD: header.MD, Data: body,
 				To: mover.Destination{Queue: header.RemoteQName, QMgr: header.RemoteQMgrName}, Reason: mqi.MQFB_BIND_OPEN_CLUSRCVR_DEL})
 		default:
 			err = r.deliver(c, d, p.binding, &header, body)

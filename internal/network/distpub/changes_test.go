@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -192,7 +191,7 @@ func TestPublicationOverAnEndedRelationIsDeadLettered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		child.WaitDiscard(discard.RelationEnded)
+		child.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION)
 	})
 }
 

@@ -30,7 +30,6 @@ const (
 	msgProxyFailed       = "AMQ5826E"
 	msgPublicationFailed = "AMQ5856E"
 	msgControlFailed     = "AMQ5857E"
-	msgDiscarded         = "AMQ5866W"
 	msgClearStopped      = "AMQ5867W"
 	msgNotRetained       = "AMQ5868W"
 	msgDeadLettered      = "AMQ5882E"

@@ -178,11 +178,6 @@ func (a *arrival) refuse(d routing.Decision) error {
 	case routing.DiscardRedundant:
 		a.countDiscard(discard.NoSubscriber)
 		return nil
-	case routing.DiscardLate:
-		a.countDiscard(discard.RelationEnded)
-		a.e.log.logf(zerolog.WarnLevel, msgDiscarded, a.From,
-			"a publication from %s is discarded, because it was published after the relation ended", a.From)
-		return nil
 	case routing.Retry:
 		return mqi.Wrap("join", a.Cluster, d.Reason, errors.New(d.Cause))
 	}

@@ -211,7 +211,7 @@ func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause 
 	if r.giveUp != nil {
 		r.giveUp()
 	}
-	if _, err := mover.DeadLetter(ctx, r.in.conn, r.undelivered(m, reasonOf(cause))); err != nil {
+	if _, err := mover.DeadLetter(r.in.conn, r.undelivered(m, reasonOf(cause))); err != nil {
 		r.log.notDeadLettered(r.queue, m, cause, err, "stays on its queue and is retried")
 		return cause
 	}
@@ -228,15 +228,15 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 		err = r.handle(ctx, delivery{header, payload, &m.MD, m.Token, r.in.conn, &r.blockages, exhausted})
 	}
 	if d, ok := errors.AsType[doubt](err); ok {
-		return r.deadLetterCopy(ctx, m, d)
+		return r.deadLetterCopy(m, d)
 	}
 	rejected, ok := errors.AsType[rejection](err)
 	if !ok {
 		return err
 	}
 	u := r.undelivered(m, rejected.reason)
-	u.SystemQueue, u.Drop = true, &discard.Event{Reason: discard.SystemQueue, Object: r.queue}
-	switch o, failure := mover.DeadLetter(ctx, r.in.conn, u); {
+	u.Stake, u.Drop = mover.BlocksQueue, &discard.Event{Reason: discard.SystemQueue, Object: r.queue}
+	switch o, failure := mover.DeadLetter(r.in.conn, u); {
 	case failure != nil:
 		return mqi.Wrap("process", r.queue, rejected.reason, err)
 	case o.Dropped != nil:
@@ -248,10 +248,10 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 }
 
 // deadLetterCopy does not let an unusable dead-letter queue hold up the message's other receivers.
-func (r *reader) deadLetterCopy(ctx context.Context, m *message, d doubt) error {
+func (r *reader) deadLetterCopy(m *message, d doubt) error {
 	u := r.undelivered(m, d.reason)
-	u.Data, u.SystemQueue = d.data, true
-	switch o, failure := mover.DeadLetter(ctx, r.in.conn, u); {
+	u.Data, u.Stake = d.data, mover.BlocksQueue
+	switch o, failure := mover.DeadLetter(r.in.conn, u); {
 	case failure == nil:
 		r.counters.deadLetters.Add(1)
 		r.log.errorf(msgDeadLettered, r.queue, "a copy of message %X on %s is put on dead-letter queue %s with %s: %v",

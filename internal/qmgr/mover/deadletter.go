@@ -1,19 +1,34 @@
 package mover
 
 import (
-	"cmp"
-	"context"
-	"fmt"
-
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// DeadLetterer is a connection that can put on the dead-letter queue.
-type DeadLetterer interface {
-	Undeliverable(ctx context.Context, md *mqi.MD, data []byte, queue, qmgr string, why mqi.RC, syncpoint bool) error
-	SetAside(md *mqi.MD, data []byte, queue string, why mqi.RC) (dlq string, err error)
-	DiscardOnCommit(discard.Event)
+// Stake says what is left to do with an undeliverable message that DEADQ does not take.
+type Stake uint8
+
+const (
+	// CanWait means that the message stays where it is, or that its put is refused.
+	CanWait Stake = iota
+	// Expendable means that it is discarded, because MQ or an operator's setting allows that.
+	Expendable
+	// CannotWait means that it goes to the last resort, and is discarded if that is full.
+	CannotWait
+	// ForSession is CannotWait for a message of an MQTT session. All sessions together may use half of the last resort.
+	ForSession
+	// BlocksQueue means that it holds up a queue that others depend on, and goes to the last resort. If that is full, it stays
+	// on its queue, unless it is nonpersistent and has a Drop.
+	BlocksQueue
+)
+
+// Policy is what a mover knows about the ways out for an undeliverable message.
+type Policy struct {
+	Stake Stake
+	// NoDeadQ and NoLastResort say why that queue must not be used, as with USEDLQ(NO). They are nil if it may.
+	NoDeadQ, NoLastResort error
+	// Drop is recorded if the message is discarded. If it is nil, the caller must count the discard.
+	Drop *discard.Event
 }
 
 // Undelivered is a message that cannot go where it was meant to.
@@ -22,42 +37,30 @@ type Undelivered struct {
 	Data   []byte
 	To     Destination
 	Reason mqi.RC
+	Policy
 
 	// NoSyncpoint is for a message that is in no unit of work, and so cannot be backed out.
 	NoSyncpoint bool
-	// SystemQueue says that the message would block To.Queue, which the queue manager needs. Without a usable DEADQ a
-	// persistent one then goes to SYSTEM.DEAD.LETTER.QUEUE.
-	SystemQueue bool
-	// Drop, if it is set, is recorded when a nonpersistent message cannot be dead-lettered and is discarded instead.
-	Drop *discard.Event
 }
 
-// Outcome says what DeadLetter has done.
+// Outcome says what has become of an undeliverable message. It is zero if its report options had it discarded.
 type Outcome struct {
-	Queue   string // with SystemQueue: the dead-letter queue that was used
-	Dropped error  // why the message was discarded, or nil
+	Queue   string // where the dead letter is: DEADQ or the last resort
+	Dropped error  // why no queue took the message, which is discarded
 }
 
-// DeadLetter sends the exception report that a message asks for, and puts the message on the dead-letter queue unless its
-// report options ask for it to be discarded. After an error the caller must keep the message, by backing out its get.
-// That is also the result if u.Reason is not the message's fault.
-func DeadLetter(ctx context.Context, c DeadLetterer, u Undelivered) (o Outcome, err error) {
-	name := cmp.Or(u.To.Topic, u.To.Queue)
+// Disposer is a connection that can dispose of an undeliverable message.
+type Disposer interface {
+	Dispose(Undelivered) (Outcome, error)
+}
+
+// DeadLetter sends the exception report that a message asks for, and disposes of the message as its report options and its policy
+// direct. After an error the caller must keep the message, by backing out its get. That is also the result if u.Reason is not the
+// message's fault.
+func DeadLetter(c Disposer, u Undelivered) (Outcome, error) {
 	if Classify(u.Reason).MustWait() && !u.NoSyncpoint {
-		return o, mqi.E("MQPUT", name, u.Reason)
+		return Outcome{}, mqi.E("MQPUT", u.To.Name(), u.Reason)
 	}
 	u.MD.BackoutCount = 0
-	if u.SystemQueue {
-		o.Queue, err = c.SetAside(&u.MD, u.Data, name, u.Reason)
-	} else {
-		err = c.Undeliverable(ctx, &u.MD, u.Data, name, u.To.QMgr, u.Reason, !u.NoSyncpoint)
-	}
-	if err == nil || u.Drop == nil || u.MD.Persistence == mqi.MQPER_PERSISTENT || ClassOf(err).MustWait() {
-		return o, err
-	}
-	event := *u.Drop
-	event.Count = 1
-	event.Detail = cmp.Or(event.Detail, fmt.Sprintf("queue %s refused a message with %s, and it cannot be dead-lettered: %v", name, u.Reason.Name(), err))
-	c.DiscardOnCommit(event)
-	return Outcome{Dropped: err}, nil
+	return c.Dispose(u)
 }

@@ -53,28 +53,15 @@ func TestPutAndGetKeepContextGroupAndProperties(t *testing.T) {
 	}
 }
 
-func TestDeadLetterWithoutADeadLetterQueue(t *testing.T) {
-	drop := &discard.Event{Reason: discard.SystemQueue, Object: "Q"}
-	for name, c := range map[string]struct {
-		mover.Undelivered
-		persistence   int32
-		want          mqi.RC
-		dropped, kept bool
-	}{
-		"persistent":                {mover.Undelivered{Reason: mqi.MQRC_Q_FULL, Drop: drop}, 1, mqi.MQRC_UNKNOWN_OBJECT_NAME, false, false},
-		"nonpersistent":             {mover.Undelivered{Reason: mqi.MQRC_Q_FULL, Drop: drop}, 0, 0, true, false},
-		"nonpersistent, not to go":  {mover.Undelivered{Reason: mqi.MQRC_Q_FULL}, 0, mqi.MQRC_UNKNOWN_OBJECT_NAME, false, false},
-		"nonpersistent, an outage":  {mover.Undelivered{Reason: mqi.MQRC_CF_NOT_AVAILABLE, Drop: drop}, 0, mqi.MQRC_CF_NOT_AVAILABLE, false, false},
-		"blocks one of the systems": {mover.Undelivered{Reason: mqi.MQRC_FORMAT_ERROR, SystemQueue: true}, 1, 0, false, true},
-	} {
-		m, conn := connect(t)
-		c.MD, c.To.Queue = mqi.DefaultMD(), "Q"
-		c.MD.Priority, c.MD.Persistence = 0, c.persistence
-		o, err := mover.DeadLetter(t.Context(), conn, c.Undelivered)
-		check(t, conn.Commit(t.Context()))
-		if kept := m.Depth("SYSTEM.DEAD.LETTER.QUEUE") == 1; mover.Reason(err) != c.want || (o.Dropped != nil) != c.dropped || kept != c.kept {
-			t.Errorf("%s: %+v, %v; on the last resort queue: %v", name, o, err, kept)
-		}
+func TestAMessageThatIsNotAtFaultWaits(t *testing.T) {
+	m, conn := connect(t)
+	u := mover.Undelivered{MD: mqi.DefaultMD(), To: mover.Destination{Queue: "Q"}, Reason: mqi.MQRC_CF_NOT_AVAILABLE,
+		Policy: mover.Policy{Stake: mover.CannotWait, Drop: &discard.Event{Reason: discard.SystemQueue, Object: "Q"}}}
+	u.MD.Priority, u.MD.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
+	o, err := mover.DeadLetter(conn, u)
+	check(t, conn.Commit(t.Context()))
+	if depth := m.Depth(qmgr.LastResortQueue); mover.Reason(err) != u.Reason || o != (mover.Outcome{}) || depth != 0 {
+		t.Errorf("%+v, %v; %d messages on the last resort", o, err, depth)
 	}
 }
 

@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -18,6 +19,9 @@ type HandlePutter[H any] interface {
 
 // Destination is a queue, or a topic string if Topic is not blank.
 type Destination struct{ Queue, QMgr, Topic string }
+
+// Name returns the topic string, or else the queue's name.
+func (d Destination) Name() string { return cmp.Or(d.Topic, d.Queue) }
 
 // Descriptor returns the MQOD that names the destination.
 func (d Destination) Descriptor() *mqi.OD {

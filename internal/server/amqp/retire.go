@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
@@ -169,7 +170,7 @@ func (c *conn) decline(result outcome, units ...*qmgr.Detached) {
 		_ = c.mq.BackoutDetached(units...)
 	case requeue:
 		for _, unit := range units {
-			if queue, err := c.mq.RejectDetached(unit, mqi.MQRC_BACKED_OUT); err != nil {
+			if queue, err := c.mq.RejectDetached(unit, mqi.MQRC_BACKED_OUT, mover.Policy{Stake: mover.CanWait}); err != nil {
 				c.Warn("AMQ9510E", "declined a message in a transaction, and it was backed out instead: %v", protocolError(err))
 			} else {
 				c.Warn("AMQ9544E", "rejected a message in a transaction; it is now on %s", queue)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
@@ -109,7 +110,7 @@ func (l *consumer) settle() (err error) {
 
 // reject moves a message to the backout queue or the dead-letter queue.
 func (l *consumer) reject(unit *qmgr.Detached, why mqi.RC) error {
-	queue, err := l.mq.RejectDetached(unit, why)
+	queue, err := l.mq.RejectDetached(unit, why, mover.Policy{Stake: mover.CanWait})
 	if err != nil {
 		return codec.Errorf(codec.PreconditionFailed, "a message cannot be moved to BOQNAME or DEADQ: %s", protocolError(err).Description)
 	}

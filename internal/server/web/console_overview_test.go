@@ -19,8 +19,8 @@ func TestOverviewOrdersDiscardsAndCertificates(t *testing.T) {
 	want(`"discards":[],"certificates":[]`)
 
 	s.opt.Manager.Discards().Record(discard.Event{Reason: discard.NoSubscriber, Count: 1})
-	s.opt.Manager.Discards().Record(discard.Event{Reason: discard.RelationEnded, Count: 2})
-	want(`"discards":[{"reason":"relation_ended","messages":2},{"reason":"no_subscriber","messages":1}]`)
+	s.opt.Manager.Discards().Record(discard.Event{Reason: discard.FastInTransit, Count: 2})
+	want(`"discards":[{"reason":"fast_in_transit","messages":2},{"reason":"no_subscriber","messages":1}]`)
 
 	s.opt.Metrics = []obs.Source{func(emit func(obs.Sample)) {
 		emit(obs.Sample{Name: "qmgrd_certificate_expiry_timestamp_seconds", Labels: []string{"label"}, Values: []string{"own"}, Value: 2})

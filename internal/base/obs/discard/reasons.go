@@ -21,7 +21,7 @@ var (
 	SessionFull = unexpected("mqtt_session_full",
 		"the queue of an MQTT session is full or disabled, or messages with QoS 0 have used their half of it, and the copy is not dead-lettered",
 		"make the client read its messages, raise MAXDEPTH or MAXFSIZE of the queue, or end the session with PURGE CHANNEL; "+
-			"a DEADQ keeps persistent copies")
+			"empty SYSTEM.DEAD.LETTER.QUEUE or set DEADQ to keep more persistent copies")
 	NotForMQTT = unexpected("mqtt_unsendable", "the message's topic is not valid in MQTT, or it exceeds the client's maximum packet size",
 		"publish without + and # in the topic string, or raise the client's limit")
 
@@ -35,7 +35,7 @@ var (
 
 	// Queue-sharing groups.
 	IGQUndeliverable = unexpected("igq_undeliverable", "intra-group queuing can neither deliver nor dead-letter a nonpersistent message",
-		"repair its destination, or set DEADQ")
+		"repair its destination, empty SYSTEM.DEAD.LETTER.QUEUE, or set DEADQ")
 	IGQInTransit = unexpected("igq_in_transit", "this member failed during the direct delivery of a nonpersistent message, on release 0.8.0",
 		"upgrade every member, or run qmgrd group direct QM persistent")
 	StructureRecovered = expected("structure_recovered", "RECOVER CFSTRUCT removed them", "use persistent messages, and no TYPE(PURGE)")

@@ -17,7 +17,6 @@ type Action int
 const (
 	Deliver          Action = iota
 	DiscardRedundant        // no subscriber depends on this copy, unless a Note says so
-	DiscardLate             // it is nonpersistent, and was published after its relation had ended
 	DeadLetter              // no retry can help
 	Retry
 )
@@ -88,10 +87,8 @@ func (v *View) admitFromHierarchy(p Publication) Decision {
 		}
 		return d
 
-	case admission == hierarchy.Superseded && p.Persistent: // delivering could double it, and discarding could lose it
+	case admission == hierarchy.Superseded: // delivering could double it, and discarding could lose it
 		return deadLetter(mqi.MQRC_NO_SUBSCRIPTION, "it was published after the relation ended, and may or may not arrive over a new one")
-	case admission == hierarchy.Superseded:
-		return Decision{Action: DiscardLate}
 	}
 	return deadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, "%[1]s is neither parent nor child; run REFRESH QMGR TYPE(PROXYSUB) on %[1]s", sender)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func (s *situation) describeDecision(t *testing.T, d routing.Decision) string {
-	text := []string{"deliver", "discard", "discard as late", "dead-letter", "retry"}[d.Action]
+	text := []string{"deliver", "discard", "dead-letter", "retry"}[d.Action]
 	if d.Reason != 0 && d.Cause != "" {
 		text += " " + strings.TrimPrefix(d.Reason.Name(), "MQRC_")
 	}
@@ -69,7 +69,7 @@ func TestAdmitFromHierarchy(t *testing.T) {
 		{"a stranger's guess is no error", given(from("X", 30), spare), "discard"},
 		{"it has returned over an ended relation", given(from("EX", 30, "ME"), persistent), "discard"},
 		{"a persistent one after the relation's end must not be lost", given(from("EX", 15), persistent), "dead-letter NO_SUBSCRIPTION"},
-		{"a nonpersistent one may be", given(from("EX", 15)), "discard as late"},
+		{"nor a nonpersistent one", given(from("EX", 15)), "dead-letter NO_SUBSCRIPTION"},
 		{"a stranger", given(from("X", 30)), "dead-letter UNKNOWN_REMOTE_Q_MGR"},
 		{"a stranger with this queue manager's name", given(from("ME", 30)), "dead-letter UNKNOWN_REMOTE_Q_MGR"},
 		{"a loop", given(from("KID", 30, "ME", "TOP")), "dead-letter LOOPING_PUBLICATION"},

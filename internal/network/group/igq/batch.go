@@ -79,7 +79,7 @@ func (b *batch) move(ctx context.Context) error {
 	b.bytes, b.persistent = b.bytes+len(m.Data), m.MD.Persistence == mqi.MQPER_PERSISTENT
 	header, body, err := xmitq.ParseHeader(m.Data, m.MD.Encoding)
 	if err != nil {
-		return b.reject(ctx, xmitq.Header{RemoteQName: xmitq.IGQQueue, MD: m.MD}, m.Data, mover.Reason(err))
+		return b.reject(xmitq.Header{RemoteQName: xmitq.IGQQueue, MD: m.MD}, m.Data, mover.Reason(err))
 	}
 	header.MD.Expiry = m.MD.Expiry
 	to := destination(&header)
@@ -93,7 +93,7 @@ func (b *batch) move(ctx context.Context) error {
 	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
 	default:
-		return b.reject(ctx, header, body, rc)
+		return b.reject(header, body, rc)
 	}
 }
 
@@ -154,13 +154,13 @@ func checkedUsers(manager *qmgr.Def, sender string) (users []string) {
 	return users
 }
 
-// reject dead-letters a message. If that fails, a nonpersistent one is discarded.
-func (b *batch) reject(ctx context.Context, h xmitq.Header, body []byte, why mqi.RC) error {
+// reject dead-letters a message. Without a usable DEADQ a persistent one waits, and a nonpersistent one goes to the last resort.
+func (b *batch) reject(h xmitq.Header, body []byte, why mqi.RC) error {
 	u := mover.Undelivered{MD: h.MD, Data: body, To: destination(&h), Reason: why}
 	if !b.persistent {
-		u.Drop = &discard.Event{Reason: discard.IGQUndeliverable, Object: h.RemoteQName}
+		u.Stake, u.Drop = mover.CannotWait, &discard.Event{Reason: discard.IGQUndeliverable, Object: h.RemoteQName}
 	}
-	if _, err := mover.DeadLetter(ctx, b.conn, u); err != nil {
+	if _, err := mover.DeadLetter(b.conn, u); err != nil {
 		return fmt.Errorf("queue %s refused a message with %s, and %w: %w", h.RemoteQName, why.Name(), errNotDeadLettered, err)
 	}
 	b.undelivered++

@@ -60,7 +60,7 @@ DEFINE SUB(S) TOPICSTR('full') DEST(FULL)`)
 			t.Errorf("%s is not %d", reason, n)
 		}
 	}
-	node.WaitLog("AMQ7493W", "DEADQ is blank")
+	node.WaitLog("AMQ7493W", "has no DEADQ")
 }
 
 func TestUndeliverableMessagesAreCounted(t *testing.T) {
@@ -69,6 +69,7 @@ func TestUndeliverableMessagesAreCounted(t *testing.T) {
 	testnet.Channel(a, b, "")
 	a.MQSC("DEFINE QREMOTE(R) RNAME(MISSING) RQMNAME(B)")
 	b.MQSC("ALTER QMGR DEADQ(' ') INHIBTEV(ENABLED)\nALTER QLOCAL(SYSTEM.ADMIN.QMGR.EVENT) PUT(DISABLED)")
+	b.MQSC("ALTER QLOCAL(SYSTEM.DEAD.LETTER.QUEUE) MAXDEPTH(0)")
 	a.PutMessage("R", mq.NewText("x"))
 	b.WaitDiscard(discard.FastUndeliverable)
 

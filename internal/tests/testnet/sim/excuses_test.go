@@ -42,14 +42,10 @@ var excuses = []excuse{
 			return v.isMissingNonpersistent() && !v.w.shape.high && v.node != v.message.sender &&
 				v.inTransit(crash, cut, resetConnections, stopChannel, suspend).onRoute(v).exist()
 		}},
-	{"fast-undeliverable", "Without NPMCLASS(HIGH), a fast channel drops nonpersistent messages that it cannot put or dead-letter",
+	{"fast-undeliverable", "Without NPMCLASS(HIGH), a fast channel drops nonpersistent messages that not even the last resort takes",
 		func(v violation) bool {
 			return v.isMissingNonpersistent() && !v.w.shape.high && !v.w.shape.deadQueue &&
-				v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
-		}},
-	{"former-topic-host", "Without a dead-letter queue, a topic host that has left its cluster discards nonpersistent publications",
-		func(v violation) bool {
-			return v.isLostPublication() && !v.message.persistent && !v.w.shape.deadQueue && v.discardedByFormerHost()
+				v.inTransit(fillDisk).onRoute(v).unrepairedAt(v.message.sent).exist()
 		}},
 	{"expired", "A message that expires on its way is discarded", func(v violation) bool {
 		return v.is(lost) && v.message.expires && v.inTransit(delays...).begunBy(v.message.ended.Add(lifetime)).exist()

@@ -14,12 +14,11 @@ const (
 	recoveryEnded     = "AMQ5831I"
 	recoveryOverdue   = "AMQ5832W"
 	unownedEpoch      = "had not heard of an earlier change"
-	notDeadLettered   = "could be neither processed nor dead-lettered"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
 
-var notedEntries = []string{recoveryBegan, recoveryEnded, unconfirmedSwitch, unownedEpoch, notDeadLettered}
+var notedEntries = []string{recoveryBegan, recoveryEnded, unconfirmedSwitch, unownedEpoch}
 
 func (w *world) noteChange(n *node, entry string) {
 	for _, name := range notedEntries {
@@ -71,12 +70,5 @@ func (v violation) withheldAfterAJoin() bool {
 	departures := v.w.between(0, v.message.period, []string{leaveHierarchy, move})
 	return v.w.loggedIn(v.message.period, unownedEpoch).separating(v).where(func(d *disturbance) bool {
 		return !d.began.Before(v.message.sent) && v.inTransit(join).on(d.node).exist() && departures.begunBy(d.began).exist()
-	}).exist()
-}
-
-// discardedByFormerHost reports whether a member that had left its cluster has discarded publications since the put.
-func (v violation) discardedByFormerHost() bool {
-	return v.w.shape.route == "TOPICHOST" && v.w.loggedIn(v.message.period, notDeadLettered).where(func(d *disturbance) bool {
-		return !d.began.Before(v.message.sent) && v.inTransit(absences...).on(d.node).begunBy(d.began).exist()
 	}).exist()
 }
