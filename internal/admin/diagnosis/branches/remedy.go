@@ -20,6 +20,7 @@ const namedApplications = 5
 
 // Remedy is a way to shrink a branch. Without a Label and commands, it is only advice.
 type Remedy struct {
+	ID           string   `json:"id,omitempty"` // tells a remedy that still applies from another one in its place
 	Label        string   `json:"label,omitempty"`
 	Effect       string   `json:"effect"` // how much it removes, and from where
 	CommandCount int      `json:"commandCount"`
@@ -162,7 +163,7 @@ func (p *planner) shortenTreeLife() Remedy {
 	if !p.branch.Root || p.match != "" {
 		elsewhere = fmt.Sprintf(" and %s from the rest of the tree", number(max(int64(p.m.Topics().UnusedCount())-p.total.Unused, 0)))
 	}
-	return Remedy{Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},
+	return Remedy{ID: "treelife", Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},
 		Effect: fmt.Sprintf("Removes %s from %s%s within %d seconds, and then their unused parents. No message is lost. "+
 			"The setting stays until you restore TREELIFE(%d).", counted(p.total.Unused, "unused topic"),
 			p.where(p.total.Pattern), elsewhere, shortTreeLife, life)}
@@ -186,7 +187,7 @@ func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
 	}
 	slices.Sort(r.Commands)
 	what := counted(int64(len(r.Commands)), "durable subscription")
-	r.Label, r.Discards = "Delete "+what, &messages
+	r.ID, r.Label, r.Discards = "subscriptions", "Delete "+what, &messages
 	r.Effect = fmt.Sprintf("Removes %s that no application has open from %s, and discards %s. %s", what, p.where(p.total.Pattern),
 		counted(messages, "waiting message"), p.then())
 	return r
@@ -208,7 +209,7 @@ func (p *planner) disconnect(conns []string, holder string) (r Remedy) {
 		r.Commands = append(r.Commands, "STOP CONN("+id+")")
 	}
 	what := counted(int64(len(r.Commands)), "connection")
-	r.Label = "Close " + what
+	r.ID, r.Label = holder, "Close "+what
 	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s%s, with all other handles. Uncommitted work is backed out. %s", holders,
 		p.where(p.total.Pattern), what, p.ofApplications(conns), p.whenUnusedGo())
 	return r

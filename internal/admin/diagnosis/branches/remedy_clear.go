@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
@@ -63,11 +64,11 @@ func (p *planner) clearRemedy(c clearing, commands []string, note string) Remedy
 	if p.m.Subscriptions().NeighborsMayReplay() {
 		afterwards = "A neighbor can send its copies back; to remove those too, add SCOPE(GLOBAL) on the publisher's queue manager."
 	}
-	return Remedy{Label: "Clear " + what, Commands: commands, Discards: &c.count,
+	return Remedy{ID: "clear " + c.pattern, Label: "Clear " + what, Commands: commands, Discards: &c.count,
 		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s", what, size(c.bytes), p.where(c.pattern), afterwards, note)}
 }
 
-// narrow prefers the form of the branch's topic strings, if that matches most publications of the main application and fewer of others.
+// narrow prefers a form of topic strings that matches most publications of the main application and the fewest of others.
 // The note says what happens to those of others.
 func (p *planner) narrow(ctx context.Context, whole clearing) (chosen clearing, note string) {
 	applications := whole.applications()
@@ -76,11 +77,15 @@ func (p *planner) narrow(ctx context.Context, whole clearing) (chosen clearing, 
 	}
 	chosen, main := whole, applications[0]
 	crowd := isCrowd(len(applications), whole.byApplication[main], whole.count)
-	if _, ok := naming(clearCommand, p.form); ok {
-		part := p.measure(ctx, p.form)
-		spares := 2*part.byApplication[main] > whole.byApplication[main] && part.notOf(main) < whole.notOf(main)
+	owner := main
+	if crowd {
+		owner = ""
+	}
+	for _, form := range p.forms(ctx, whole.pattern, owner) {
+		part := p.measure(ctx, form)
+		spares := 2*part.byApplication[main] > whole.byApplication[main] && part.notOf(main) < chosen.notOf(main)
 		if crowd {
-			spares = 2*part.count > whole.count && part.count < whole.count
+			spares = 2*part.count > whole.count && part.count < chosen.count
 		}
 		if spares {
 			chosen, note = part, fmt.Sprintf("The branch keeps its other %s. ", counted(whole.count-part.count, "retained publication"))
@@ -98,6 +103,18 @@ func (p *planner) narrow(ctx context.Context, whole clearing) (chosen clearing, 
 		names += fmt.Sprintf(" and %d more", len(others)-1)
 	}
 	return chosen, fmt.Sprintf("That includes %s of %s: choose a lower branch to spare them. %s", number(chosen.notOf(main)), names, note)
+}
+
+// forms returns the patterns to which a clear of the branch could be narrowed, the widest first.
+func (p *planner) forms(ctx context.Context, branch, application string) []string {
+	forms := []string{p.form}
+	if filter, err := pubsub.ParseFilter(branch, pubsub.SchemeTopic); err == nil {
+		forms = append(forms, p.m.Topics().RetainedForms(ctx, filter, application)...)
+	}
+	return slices.DeleteFunc(slices.Compact(forms), func(form string) bool {
+		_, ok := naming(clearCommand, form)
+		return !ok || form != p.form && !strings.Contains(form, "+") // one topic is no form
+	})
 }
 
 func (p *planner) measure(ctx context.Context, pattern string) clearing {

@@ -148,6 +148,26 @@ func TestAClearSparesAnotherApplicationWhereItCan(t *testing.T) {
 	})
 }
 
+func TestAClearTakesItsFormFromTheMainApplication(t *testing.T) {
+	for _, ships := range []int{3, 60} { // listed one by one, and folded
+		for _, other := range []string{"ship/config/eu", "ship/config/eu/north", "ship/1/owner"} {
+			withRig(t, func(r *rig) {
+				r.publish("Backoffice", other, 1)
+				for i := range ships {
+					r.publish("Tracker", fmt.Sprintf("ship/%d/status", i), 1)
+				}
+				r.want(r.view("ship").Text(0), "Remedy: CLEAR TOPICSTR('ship/+/status')", "keeps its other 1 retained")
+				r.publish("Tracker", "ship/2/route", 1)
+				r.publish("Tracker", "ship/9/status", 1)
+				r.applyRemedy("ship")
+				if left := r.view("ship").Total.Retained; left > 2 || r.view(other).Total.Retained != 1 { // the route may stay
+					t.Errorf("beside %s and %d ships, %d retained publications are left", other, ships, left)
+				}
+			})
+		}
+	}
+}
+
 func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
 	withRig(t, func(r *rig) {
 		for i := range 100 {
