@@ -299,7 +299,7 @@ test('a diagnosis offers its remedy', async () => {
     await page.check('tr:has-text("three") input');
     await press('Retry 1 checked…')(page);
   }, 'Retry 1 checked message', '1 message delivered');
-  await act('queue?name=DEAD', press('Retry all 2'), 'Retry all 2 messages on DEAD', '2 messages delivered');
+  await act('queue?name=DEAD', press('Retry dead letters…'), 'Retry all 2 messages on DEAD', '2 messages delivered');
   assert.deepEqual(bodies('PAYMENTS'), ['one', 'three', 'two', 'four']);
   await act('queue?name=PAYMENTS', press('Double MAXDEPTH'), 'MAXDEPTH(8)', 'AMQ8008I');
 });

@@ -177,8 +177,8 @@ for (const [verb, past] of [['Delete', 'deleted'], ['Move', 'moved'], ['Retry', 
       await put(5);
       qm.qmgrd('get', [queue, '--count', '1']); // a later message must not take its place
       if (verb === 'Move') await page.fill('dialog input', to);
-      const tone = scope === 'found' ? 'warn' : 'good'; // a found message that has gone counts as failed
-      await run(`${verb} 3 messages`, `2 messages ${past}`, `[role=status].${tone}`);
+      await run(`${verb} 3 messages`, `2 messages ${past}`, '[role=status].warn');
+      await see(page, 'dialog [role=status]', '1 no longer on the queue');
       await closeAndReload();
       assert.deepEqual([orders(queue), orders(to)], [[4, 5], verb === 'Delete' ? [] : [2, 3]]);
     });

@@ -44,7 +44,7 @@ func TestConsoleActsOnMatchingMessages(t *testing.T) {
 	h.wantBrowsed("queue=TARGET", "aaa")
 	chosen := h.wantBrowsed("queue=Q", "bcda").Messages[1]
 	one := fmt.Sprintf(`{"id":%q,"token":%q}`, chosen.ID, chosen.Token)
-	h.wantBulk("delete", `{"messages":[`+one+`,`+one+`]}`, `"done":1,"failed":1,`)
+	h.wantBulk("delete", `{"messages":[`+one+`,`+one+`]}`, `"done":1,"failed":0,"held":0,"gone":1,`)
 	h.wantBrowsed("queue=Q", "bda")
 	h.wantBulk("delete", `{"all":true}`, `{"end":3}`)
 	h.wantBrowsed("queue=Q", "")

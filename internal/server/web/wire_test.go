@@ -24,7 +24,10 @@ const (
 	progressInterval = 250 * time.Millisecond
 )
 
-type progress struct{ Examined, Done, Failed int }
+type progress struct {
+	Examined, Done, Failed, Held, Gone, Untried int
+	Mark                                        string
+}
 
 type messagePage struct {
 	Depth    int

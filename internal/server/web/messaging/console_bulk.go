@@ -22,7 +22,7 @@ const (
 	maxChosen        = 1000 // messages named in a request
 	maxSearchText    = 1024 // bytes
 	progressInterval = 250 * time.Millisecond
-	messageGone      = "the message is no longer on the queue"
+	maxSelection     = 8 << 20 // bytes of a request, which has room for a mark with maxSpans
 )
 
 // bulkRequest selects messages: those listed or, with All, every one that contains Text.
@@ -31,18 +31,22 @@ type bulkRequest struct {
 	All      bool
 	Text     string
 	Limit    *int   // the most messages that All selects
-	Before   string // a mark, after which All selects no message
+	Before   string // a mark, to whose messages All keeps
 	To       string // the destination of a move
 
-	mark *mqi.Token // Before, parsed
+	mark *mark // Before, parsed
 }
 
-// progress is a line of the reply. The last one has the totals.
+// progress is a line of the reply. The last one has the totals, in which each selected message is done, failed, held, gone or untried.
 type progress struct {
 	Examined int    `json:"examined"`
 	Done     int    `json:"done"`
 	Failed   int    `json:"failed"`
 	Problem  string `json:"problem,omitempty"` // why the last of them failed
+	Held     int    `json:"held"`              // an application had got them in a unit of work, or locked them
+	Gone     int    `json:"gone"`              // they had left the queue
+	Untried  int    `json:"untried"`           // the action had ended at a failure or a limit
+	Mark     string `json:"mark,omitempty"`    // the messages that a count has found
 }
 
 // bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
@@ -52,6 +56,7 @@ type bulk struct {
 	bulkRequest
 	progress
 	s        *Service
+	matches  mark // of a count
 	toXmitQ  bool // the destination of a move is a transmission queue, which needs an MQXQH
 	toRemote bool // it is on another queue manager, so the put adds an MQXQH
 	out      *exchange.Lines
@@ -67,11 +72,11 @@ type bulkAction struct {
 	apply     func(b *bulk, ctx context.Context, m console.Message) error
 }
 
-const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT | mqi.MQOO_INQUIRE
+const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT
 
 var bulkActions = map[string]bulkAction{
 	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
-	"count":    {options: mqi.MQOO_BROWSE, apply: func(*bulk, context.Context, console.Message) error { return nil }},
+	"count":    {options: mqi.MQOO_BROWSE, apply: (*bulk).count},
 	"download": {options: mqi.MQOO_BROWSE, apply: (*bulk).download},
 	"delete":   {options: removing, apply: (*bulk).delete},
 	"move":     {options: removing, apply: (*bulk).move}, // stops at a failure, which keeps the order
@@ -87,7 +92,7 @@ func (s *Service) bulkRoutes(handle func(pattern string, h exchange.Handler)) {
 }
 
 func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkRequest, err error) {
-	body, err := exchange.ReadJSON(r, exchange.MaxJSON)
+	body, err := exchange.ReadJSON(r, maxSelection)
 	if err != nil {
 		return req, err
 	}
@@ -96,6 +101,8 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 	switch err = decoder.Decode(&req); {
 	case err != nil:
 		err = exchange.Refuse("MQWB9103E", "the selection cannot be read: %v", err)
+	case r.URL.Query().Has("messageId"), r.URL.Query().Has("correlationId"), r.URL.Query().Has("wait"):
+		err = exchange.Refuse("MQWB9104E", "select messages in the body, not with messageId, correlationId or wait")
 	case req.All == (len(req.Messages) > 0), req.Text != "" && !req.All:
 		err = exchange.Refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally "text"`)
 	case (req.Limit != nil || req.Before != "") && !req.All, req.Limit != nil && *req.Limit < 0:
@@ -162,78 +169,93 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	if b.out, err = exchange.NewLines(w); err != nil {
 		return err
 	}
+	b.gmo.Options = b.gmo.Options&^mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_BROWSE_FIRST
 	if req.All {
-		err = b.scan(r.Context(), action)
+		err = b.eachCounted(r.Context(), action)
 	} else {
 		err = b.eachChosen(r.Context(), action)
 	}
 	if err == nil {
 		x.end(r.Context())
 	}
+	if name == "count" && err == nil {
+		b.Mark = s.formatMark(b.matches.complete())
+	}
 	if name == "delete" {
 		s.opt.Changes.Discarded(exchange.ActorOf(r), "QLOCAL", r.URL.Query().Get("queue"), b.Done)
 	}
 	if action.options == removing && exchange.Audited(r) {
-		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf("%s of messages on %q, destination %q: %d done, %d failed",
-			name, exchange.Clip(r.URL.Query().Get("queue")), exchange.Clip(req.To), b.Done, b.Failed)
+		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf(
+			"%s of messages on %q, destination %q: %d done, %d failed, %d held, %d gone, %d untried",
+			name, exchange.Clip(r.URL.Query().Get("queue")), exchange.Clip(req.To), b.Done, b.Failed, b.Held, b.Gone, b.Untried)
 	}
 	_ = b.out.Encode(b.progress) // fails only if the browser has gone
 	return b.out.End(b.Done, err)
 }
 
-// scan browses the queue once.
-func (b *bulk) scan(ctx context.Context, action bulkAction) error {
-	depth := -1
-	if action.options == removing { // a message may be put back on this queue, so the scan needs an end
-		values, _, err := b.c.Inq(ctx, b.h, []int32{mqi.MQIA_CURRENT_Q_DEPTH}, 1, 0)
-		if err != nil {
-			return exchange.Refuse("MQWB9104E", "name the local queue that holds the messages, not an alias (%v)", err)
-		}
-		depth = int(values[0])
+// eachCounted visits the messages of the request's mark or, without one, those that the queue has now.
+func (b *bulk) eachCounted(ctx context.Context, action bulkAction) (err error) {
+	if b.mark == nil {
+		b.mark = markQueue(b.queue)
 	}
 	if b.Text != "" {
 		action.size = decodedBytes
 	}
-	for b.Examined != depth && (action.limit == 0 || b.Done < action.limit) && !b.reachedLimit() {
-		m, err := b.next(ctx, action.size)
-		if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
-			break
+	remaining := 0
+	for token := range b.mark.tokens(b.queue) {
+		remaining++
+		if err != nil || b.reachedLimit(action) {
+			b.Untried++
+			continue
 		}
-		if err == nil && b.selects(m) {
-			err = b.attempt(ctx, action, m)
-		}
-		if err = cmp.Or(err, b.advance(ctx)); err != nil {
-			return err
-		}
+		b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
+		err = b.visit(ctx, action)
 	}
-	return nil
+	b.Gone += max(b.mark.count-remaining, 0)
+	return err
 }
 
-// reachedLimit counts failures too, because they can raise a backout count.
-func (b *bulk) reachedLimit() bool { return b.Limit != nil && b.Done+b.Failed >= *b.Limit }
-
-// selects reports whether All includes the message under the cursor.
-func (b *bulk) selects(m console.Message) bool {
-	return (b.mark == nil || qmgr.PutBefore(b.token, *b.mark)) && (b.Text == "" || m.Contains(b.Text))
+// reachedLimit counts failures towards the request's limit, because they can raise a backout count.
+func (b *bulk) reachedLimit(action bulkAction) bool {
+	return b.Limit != nil && b.Done+b.Failed >= *b.Limit || action.limit > 0 && b.Done >= action.limit
 }
 
 func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
-	b.gmo.Options = b.gmo.Options&^mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_BROWSE_FIRST
-	for _, chosen := range b.Messages {
+	for i, chosen := range b.Messages {
 		if err := b.choose(chosen.ID, chosen.Token); err != nil {
+			b.Untried = len(b.Messages) - i
 			return err
 		}
-		m, err := b.next(ctx, action.size)
-		if err == nil {
-			err = b.attempt(ctx, action, m)
-		} else if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
-			b.Failed, b.Problem, err = b.Failed+1, messageGone, nil
-		}
-		if err = cmp.Or(err, b.advance(ctx)); err != nil {
+		if err := b.visit(ctx, action); err != nil {
+			b.Untried = len(b.Messages) - i - 1
 			return err
 		}
 	}
 	return nil
+}
+
+// visit browses the selected message, and applies the action if the text matches. It returns an error if the action must stop.
+func (b *bulk) visit(ctx context.Context, action bulkAction) error {
+	m, err := b.next(ctx, action.size)
+	switch {
+	case exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
+		b.missed(b.gmo.MsgToken)
+		err = nil
+	case err != nil:
+		b.Failed, b.Problem = b.Failed+1, err.Error()
+	case b.Text == "" || m.Contains(b.Text):
+		err = b.attempt(ctx, action, m)
+	}
+	return cmp.Or(err, b.advance(ctx))
+}
+
+// missed counts a message that an application has got first.
+func (b *bulk) missed(token mqi.Token) {
+	if b.queue.HasMessage(token) {
+		b.Held++
+	} else {
+		b.Gone++
+	}
 }
 
 // choose selects one message for the next browse.
@@ -245,7 +267,7 @@ func (b *bulk) choose(hexID, hexToken string) error {
 	if b.md.MsgID = mqi.ID(id); b.md.MsgID.IsZero() && hexToken == "" {
 		return exchange.Refuse("MQWB9104E", "a message without a MsgId needs a token") // it would match any message
 	}
-	b.gmo.MatchOptions = mqi.MQMO_MATCH_MSG_ID
+	b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_ID, mqi.Token{}
 	return matchToken(&b.gmo, hexToken)
 }
 
@@ -255,8 +277,8 @@ func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message
 	switch err := action.apply(b, ctx, m); {
 	case err == nil:
 		b.Done++
-	case exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR): // an application got it meanwhile
-		b.Failed, b.Problem = b.Failed+1, messageGone
+	case exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR):
+		b.missed(b.token)
 	default:
 		b.Failed, b.Problem = b.Failed+1, err.Error()
 		undo := b.c.Backout
@@ -290,6 +312,8 @@ func (b *bulk) underCursor(options int32) (*mqi.MD, *mqi.GMO) {
 func (b *bulk) list(_ context.Context, m console.Message) error {
 	return b.out.Encode(map[string]console.Message{"message": m.Preview()})
 }
+
+func (b *bulk) count(context.Context, console.Message) error { return b.matches.add(b.token) }
 
 func (b *bulk) download(ctx context.Context, _ console.Message) error {
 	md, gmo := b.underCursor(mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR)

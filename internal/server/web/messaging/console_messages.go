@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -26,6 +27,7 @@ const (
 // messageCursor is an open queue and the selection of a request.
 type messageCursor struct {
 	*session
+	queue *qmgr.Queue
 	md    mqi.MD
 	gmo   mqi.GMO
 	token mqi.Token // of the message under the cursor
@@ -50,7 +52,12 @@ func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*
 	if err != nil {
 		return nil, err
 	}
-	return &messageCursor{session: x, md: *md, gmo: *gmo}, nil
+	o := s.opt.Manager.Lookup(qmgr.ClassQueue, x.resolved)
+	if o == nil || o.Queue == nil {
+		x.close()
+		return nil, mqi.E("MQOPEN", queue, mqi.MQRC_Q_DELETED)
+	}
+	return &messageCursor{session: x, queue: o.Queue, md: *md, gmo: *gmo}, nil
 }
 
 // matchToken narrows a selection to the message with a token, unless that is blank.
@@ -66,16 +73,30 @@ func matchToken(gmo *mqi.GMO, hexToken string) error {
 }
 
 // next browses up to size bytes of a message. The token applies to the first call only.
+// An identifier of zeros selects the messages that have it, although in the MQI it selects any.
 func (x *messageCursor) next(ctx context.Context, size int) (console.Message, error) {
 	defer x.room.Release()
-	md, gmo := x.md, x.gmo
-	x.gmo.MatchOptions &^= mqi.MQMO_MATCH_MSG_TOKEN
-	data, length, err := x.c.Get(ctx, x.h, &md, &gmo, size)
-	if getFailed(err) {
-		return console.Message{}, err
+	match := x.gmo.MatchOptions
+	for {
+		md, gmo := x.md, x.gmo
+		x.gmo.MatchOptions &^= mqi.MQMO_MATCH_MSG_TOKEN
+		data, length, err := x.c.Get(ctx, x.h, &md, &gmo, size)
+		if getFailed(err) {
+			return console.Message{}, err
+		}
+		differs := match&mqi.MQMO_MATCH_MSG_ID != 0 && md.MsgID != x.md.MsgID ||
+			match&mqi.MQMO_MATCH_CORREL_ID != 0 && md.CorrelID != x.md.CorrelID
+		switch {
+		case !differs:
+			x.token = gmo.MsgToken
+			return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
+		case match&mqi.MQMO_MATCH_MSG_TOKEN != 0:
+			return console.Message{}, mqi.E("MQGET", x.resolved, mqi.MQRC_NO_MSG_AVAILABLE)
+		case ctx.Err() != nil:
+			return console.Message{}, ctx.Err()
+		}
+		x.room.Release()
 	}
-	x.token = gmo.MsgToken
-	return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
 }
 
 // explainMissing replaces reasons 2033 and 2034 for a message that the caller named.
@@ -90,8 +111,10 @@ func explainMissing(err error) error {
 type messagePage struct {
 	Messages []console.Message `json:"messages"`
 	Next     string            `json:"next"`
-	Depth    int               `json:"depth"`
-	Mark     string            `json:"mark"` // for a selection of the messages that Depth counts
+	Depth    int               `json:"depth"` // without messages in a unit of work, and others that a browse skips
+	Mark     string            `json:"mark"`  // selects the messages that Depth counts
+
+	listed mark
 }
 
 func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) error {
@@ -111,12 +134,16 @@ func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) err
 		return err
 	}
 	defer exchange.Leave(r, x.c)
-	depth, mark := s.mark(x.resolved)
+	whole := token == "" && skip == 0 && x.gmo.MatchOptions == mqi.MQMO_NONE
 	page, err := x.page(r.Context(), int(skip), limit)
 	if err != nil {
 		return explainMissing(err)
 	}
-	page.Depth, page.Mark = depth, mark
+	counted := page.listed.complete() // if it is the whole queue, "all" is what the user sees
+	if !whole || page.Next != "" {
+		counted = markQueue(x.queue)
+	}
+	page.Depth, page.Mark = counted.count, s.formatMark(counted)
 	exchange.WriteJSON(w, http.StatusOK, page)
 	return nil
 }
@@ -136,6 +163,9 @@ func (x *messageCursor) page(ctx context.Context, skip, limit int) (messagePage,
 			return page, nil
 		case n >= skip:
 			page.Messages = append(page.Messages, m.Preview())
+			if err := page.listed.add(x.token); err != nil {
+				return page, err
+			}
 		}
 	}
 }
@@ -161,7 +191,11 @@ func (s *Service) getMessageData(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
-	x.gmo.Options = mqi.MQGMO_BROWSE_FIRST | mqi.MQGMO_NO_PROPERTIES | mqi.MQGMO_FAIL_IF_QUIESCING
+	if _, err := x.next(r.Context(), 0); err != nil {
+		return explainMissing(err)
+	}
+	x.gmo.Options = mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_NO_PROPERTIES | mqi.MQGMO_FAIL_IF_QUIESCING
+	x.gmo.MatchOptions = mqi.MQMO_NONE
 	body, err := x.get(r.Context(), &x.md, &x.gmo)
 	if err != nil {
 		return explainMissing(err)

@@ -47,8 +47,8 @@ export function authoritiesView(view) {
   let shown = [];
   view.show('Authorities', filters(() => pager.restart(), match, button('Grant…', () => view.attempt(() => edit(undefined)))), list, pager.element);
   list.onclick = ({ target }) => {
-    const row = target instanceof HTMLElement && target.dataset.row;
-    if (row) view.attempt(() => edit(shown[Number(row)]));
+    const record = shown.find(r => target instanceof HTMLElement && target.dataset.record === identity(r));
+    if (record) view.attempt(() => edit(record));
   };
   pager.reload = view.load(async () => {
     const text = match.value.trim().toUpperCase();
@@ -57,7 +57,7 @@ export function authoritiesView(view) {
       ['Object', r => [r.objtype === 'QMGR' ? 'Queue manager' : r.profile, h('small', {}, r.objtype)]],
       ['Granted to', r => [r.entity, h('small', {}, r.enttype)]],
       ['Authorities', r => r.authlist.replaceAll(',', ', ')],
-      ['Actions', r => [h('button', { type: 'button', 'data-row': shown.indexOf(r) }, 'Edit…'),
+      ['Actions', r => [h('button', { type: 'button', 'data-record': identity(r) }, 'Edit…'),
         commandButton('Delete', `DELETE AUTHREC ${identity(r)}`, { warning: 'Applications that rely on this record lose their access.' })]],
     ], 'No record matches. Administrators, such as the group mqm, need none.'));
   });

@@ -9,7 +9,7 @@ import { bar, card, fields, link, table } from './widgets.js';
  * @typedef {{topic: string, branches: number, pattern: string, size: number, topics: number, addedLastMinute: number, retained: number,
  *   retainedBytes: number, durableSubscriptions: number, nondurableSubscriptions: number, proxySubscriptions: number, unused: number,
  *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
- * @typedef {{label?: string, effect: string, commands?: string[], discards?: number}} Remedy
+ * @typedef {{id?: string, label?: string, effect: string, commands?: string[], discards?: number}} Remedy
  * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
  *   advice?: string[], memory?: {estimatedBytes: number, boundBytes: number}}} Survey
  * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
@@ -67,8 +67,8 @@ export function branchCard({ summary, total, exact, remedies, warnings = [], adv
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
     ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
     ...advice.map(text => h('p', { class: 'wrap' }, visible(text))),
-    ...remedies.map(({ label, effect, discards }, i) => !label ? h('p', { class: 'muted' }, effect)
-      : bar(h('button', { type: 'button', 'data-remedy': i, 'data-stated': discards }, stating(label, discards)))),
+    ...remedies.map(({ id, label, effect, discards }) => !label ? h('p', { class: 'muted' }, effect)
+      : bar(h('button', { type: 'button', 'data-remedy': id, 'data-stated': discards }, stating(label, discards)))),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
 }
 
@@ -79,7 +79,7 @@ export function branchCard({ summary, total, exact, remedies, warnings = [], adv
 export async function offerRemedy(topic, { remedy, stated }) {
   /** @type {Survey} */
   const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
-  const { label, effect, commands, discards } = remedies[Number(remedy)] ?? {};
+  const { label, effect = '', commands, discards } = remedies.find(r => r.id === remedy) ?? {};
   if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
   askCommands({ title: label, warning: visible(effect), discards: discards && Math.min(discards, Number(stated ?? 0)) }, commands);
 }

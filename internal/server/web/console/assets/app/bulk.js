@@ -7,38 +7,49 @@ import { button } from './widgets.js';
 
 /**
  * @typedef {{id: string, token: string}} Named
- * @typedef {{all: true, text?: string, limit?: number, before?: string}} Scan
- * @typedef {{messages: Named[]} | Scan & {limit: number, before: string}} Counted
- * @typedef {{scope: 'checked' | 'found' | 'all', request: Counted, onRemoved?: () => void}} Selection It always has a number.
- * @typedef {{examined: number, done: number, failed: number, problem?: string}} Progress
+ * @typedef {{all: true, text?: string}} Scan
+ * @typedef {{messages: Named[]} | {all: true, before: string}} Counted The queue manager's mark stands for exactly the counted messages.
+ * @typedef {{scope: 'checked' | 'found' | 'all', size: number, request: Counted, onRemoved?: () => void}} Selection
+ * @typedef {{examined: number, done: number, failed: number, problem?: string, held: number, gone: number, untried: number,
+ *   mark?: string}} Progress
  */
 
 const MAX_DOWNLOAD = 256 << 20;
 const PAST = { search: 'found', count: 'found', download: 'downloaded', move: 'moved', delete: 'deleted', retry: 'delivered' };
 
 /** @param {keyof typeof PAST} action @param {Progress} p */
-const describe = (action, p) => `${count(p.done, 'message')} ${PAST[action]}, ${number(p.examined)} examined.` +
-  (p.failed ? ` ${number(p.failed)} failed; the last because ${p.problem}.` : '');
+function describe(action, p) {
+  const counted = action !== 'search' && action !== 'count';
+  return [
+    `${count(p.done, 'message')} ${PAST[action]}, ${number(p.examined)} examined.`,
+    p.failed && `${number(p.failed)} failed; the last because ${p.problem}.`,
+    p.held && `${number(p.held)} left on the queue, in use by an application.`,
+    counted && p.gone && `${number(p.gone)} no longer on the queue.`,
+    counted && p.untried && `${number(p.untried)} left on the queue, because the action stopped.`,
+  ].filter(Boolean).join(' ');
+}
 
-/**
- * Returns a queue's depth, and the mark that leaves out later messages.
- * @param {string} queue @returns {Promise<{depth: number, mark: string}>}
- */
-export const markQueue = queue => get('qmgrd/messages', { queue, limit: 1 });
+/** @param {{depth: number, mark: string}} page @returns {Selection} */
+export const wholeQueue = ({ depth, mark }) => ({ scope: 'all', size: depth, request: { all: true, before: mark } });
+
+/** @param {string} queue */
+export const countQueue = async queue => wholeQueue(await get('qmgrd/messages', { queue, limit: 1 }));
 
 /**
  * Runs an action and returns its totals.
  * @param {keyof typeof PAST} action @param {string} queue @param {(Counted | Scan) & {to?: string}} request
  * @param {(text: string, progress: Progress) => void} report @param {AbortSignal} signal
  * @param {(line: {message?: import('./message.js').Message}, text: string) => void} [each] Receives each message.
+ * @param {number} [earlier] The messages of the request that earlier attempts have removed.
  */
-export async function runBulk(action, queue, request, report, signal, each) {
+export async function runBulk(action, queue, request, report, signal, each, earlier = 0) {
   let totals = { text: '', done: 0, failed: 0 };
   const response = await send('POST', `qmgrd/messages/${action}${queryString({ queue })}`, JSON.stringify(request), undefined, signal);
   await readLines(response, (/** @type {Progress | {message?: import('./message.js').Message}} */ line, text) => {
     if ('examined' in line) {
-      totals = { text: describe(action, line), done: line.done, failed: line.failed };
-      report(totals.text, line);
+      const p = { ...line, done: line.done + earlier, gone: Math.max(line.gone - earlier, 0) };
+      totals = { text: describe(action, p), done: p.done, failed: p.failed + p.held + p.gone + p.untried };
+      report(totals.text, p);
     } else {
       each?.(line, text);
     }
@@ -46,32 +57,28 @@ export async function runBulk(action, queue, request, report, signal, each) {
   return totals;
 }
 
-/** @param {Selection} selection */
-const sizeOf = ({ request }) => ('messages' in request ? request.messages.length : request.limit);
-
 /** @param {string} verb @param {string} queue @param {Selection} s */
 const wording = (verb, queue, s) => ({
-  title: `${verb} ${s.scope === 'all' ? `all ${count(sizeOf(s), 'message')}` : count(sizeOf(s), `${s.scope} message`)} on ${queue}`,
-  verb: `${verb} ${count(sizeOf(s), 'message')}`,
+  title: `${verb} ${s.scope === 'all' ? `all ${count(s.size, 'message')}` : count(s.size, `${s.scope} message`)} on ${queue}`,
+  verb: `${verb} ${count(s.size, 'message')}`,
 });
 
 /** @param {Selection} selection */
 const laterMessages = ({ request }) =>
-  'all' in request && h('p', {}, 'Messages that have arrived since they were counted stay on the queue.');
+  'all' in request && h('p', {}, 'Messages that have arrived or been backed out since the count stay on the queue.');
 
 /**
- * All attempts in one dialog share its number.
+ * All attempts in one dialog share its messages.
  * @param {'move' | 'retry' | 'delete'} action @param {string} queue @param {Selection} selection @param {HTMLInputElement} [to]
  * @returns {import('./dialog.js').Action['run']}
  */
 function remove(action, queue, { request, onRemoved }, to) {
   let removed = 0;
   return async (report, signal) => {
-    const earlier = removed, rest = 'all' in request ? { ...request, limit: request.limit - removed } : request;
-    const totals = await runBulk(action, queue, { ...rest, to: to?.value.trim() }, (text, progress) => {
-      removed = earlier + progress.done;
+    const totals = await runBulk(action, queue, { ...request, to: to?.value.trim() }, (text, progress) => {
+      removed = progress.done;
       report(text);
-    }, signal);
+    }, signal, undefined, removed);
     if (!totals.failed) onRemoved?.();
     return totals;
   };
@@ -129,8 +136,8 @@ export class BulkButtons {
 
   /** Without a selection, or with an empty one, they do nothing. @param {Selection | undefined} selection */
   show(selection) {
-    const s = this.#selection = selection && sizeOf(selection) > 0 ? selection : undefined;
-    const what = !s ? '' : s.scope === 'all' ? ` all ${number(sizeOf(s))}` : ` ${number(sizeOf(s))} ${s.scope}`;
+    const s = this.#selection = selection && selection.size > 0 ? selection : undefined;
+    const what = !s ? '' : s.scope === 'all' ? ` all ${number(s.size)}` : ` ${number(s.size)} ${s.scope}`;
     for (const { verb, element } of this.#buttons) {
       element.textContent = `${verb}${what}…`;
       element.ariaDisabled = String(!s);

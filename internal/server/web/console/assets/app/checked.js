@@ -63,6 +63,6 @@ export class CheckedMessages {
     this.#summary.textContent = !size ? 'No message is checked.'
       : `${count(size, 'message')} checked${unlisted ? `, ${number(unlisted)} not in this list` : ''}:`;
     this.#uncheck.hidden = !size;
-    this.#actions.show({ scope: 'checked', request: { messages }, onRemoved: () => this.#clear() });
+    this.#actions.show({ scope: 'checked', size, request: { messages }, onRemoved: () => this.#clear() });
   }
 }

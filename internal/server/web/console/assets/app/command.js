@@ -92,6 +92,6 @@ export const channelControls = (name, status) => [
 export const stopChannel = name => commandButton('Stop channel', `STOP CHANNEL(${quote(name)})`,
   { warning: 'The channel disconnects its peers, and stays stopped until it is started again.' });
 
-/** @param {string} id */
-export const closeConnection = id => commandButton('Close connection', `STOP CONN(${id.slice(-16)})`,
-  { warning: 'The application is disconnected, and its unit of work is backed out. Its temporary queues are deleted.' });
+/** @param {string} id @param {string} application Who has the connection, in words. */
+export const closeConnection = (id, application) => commandButton('Close connection', `STOP CONN(${id.slice(-16)})`,
+  { warning: `This disconnects ${application}, and backs out its unit of work. Its temporary queues are deleted.` });

@@ -9,6 +9,10 @@ import { badge, filters, searchBox, stack, table } from './widgets.js';
 const OWN = ['qmgrd console', 'qmgrd REST'];
 const SHOWN = ['appltag', 'appltype', 'userid', 'channel', 'conname', 'uowstate', 'uowstda', 'uowstti'];
 
+/** @param {Record<string, string>} c */
+const describe = c => [c.appltag || 'an unnamed application', c.userid && `of user ${c.userid}`, c.channel && `on channel ${c.channel}`,
+  c.conname && `from ${c.conname}`].filter(Boolean).join(' ');
+
 /** @param {import('./view.js').View} view */
 export function connectionsView(view) {
   const match = searchBox('Filter by application, user or address', null), list = stack(), pager = new Pager();
@@ -25,7 +29,7 @@ export function connectionsView(view) {
       ['User', c => c.userid],
       ['Channel', c => [c.channel, h('small', {}, c.conname)]],
       ['Unit of work', c => c.uowstate !== 'NONE' && [badge('warn', c.uowstate), h('small', {}, `${c.uowstda} ${c.uowstti}`)]],
-      ['Actions', c => closeConnection(c.conn)],
+      ['Actions', c => closeConnection(c.conn, describe(c))],
     ], 'No connection matches.'));
   });
 }

@@ -2,7 +2,6 @@
 import { get, session } from './api.js';
 import { commandButton, quote, startChannel } from './command.js';
 import { h } from './dom.js';
-import { number } from './format.js';
 import { objectLink } from './objects.js';
 import { consumers, doubledMaxFSize } from './queue-usage.js';
 import { loadChannels } from './topology.js';
@@ -82,7 +81,7 @@ function remediesFor(q, problem) {
     case 'Size limit': return alter('Double MAXFSIZE', `MAXFSIZE(${doubledMaxFSize(q)})`);
     case 'Get disabled': return alter('Enable gets', 'GET(ENABLED)');
     case 'Put disabled': return alter('Enable puts', 'PUT(ENABLED)');
-    case 'Dead letters': return [h('button', { type: 'button', 'data-retry': '' }, `Retry all ${number(q.depth)}`)];
+    case 'Dead letters': return [h('button', { type: 'button', 'data-retry': '' }, 'Retry dead letters…')];
     case 'No consumer': return [q.transmission ? link('network', {}, 'Network') : objectLink('qlocal', q.name, 'Triggering')];
     case 'Poison message': return [objectLink('qlocal', q.name, 'Backout settings')];
     case 'Uncommitted': return [link('connections', { work: 'yes' }, 'Connections')];

@@ -24,25 +24,52 @@ export function svg(tag, attributes, ...children) {
 
 /**
  * Changes only what differs, so that focus, selection and scrolling survive a refresh.
- * Event handlers are not carried over: keep controls outside the parent.
+ * A control never becomes one for another target. Event handlers are not carried over: keep controls that have one outside the parent.
  * @param {Element} parent @param {Child[]} children
  */
 export function update(parent, ...children) {
+  const focused = document.activeElement;
   mergeChildren(parent, h('div', {}, ...children));
+  if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true }); // its row has moved
+}
+
+/** The attributes that say what a control acts on. */
+const TARGETS = ['href', 'data-command', 'data-record', 'data-remedy', 'data-branch', 'data-retry'];
+const CONTROL = TARGETS.map(name => `[${name}]`).join();
+
+/** Only nodes with the same identity are merged. That of a row is the target of its first control. @param {Node} node */
+function identity(node) {
+  const control = node instanceof HTMLTableRowElement ? node.querySelector(CONTROL) : node;
+  return control instanceof Element ? [node.nodeName, ...TARGETS.map(name => control.getAttribute(name))].join('\n') : node.nodeName;
 }
 
 /** @param {Element} shown @param {Element} wanted */
 function mergeChildren(shown, wanted) {
-  const before = [...shown.childNodes], after = [...wanted.childNodes];
-  after.forEach((node, i) => (before[i] ? merge(before[i], node) : shown.append(node)));
-  for (const node of before.slice(after.length)) node.remove();
+  /** @type {Map<string, ChildNode[]>} Each list has its first node last. */
+  const unused = new Map();
+  for (const node of [...shown.childNodes].reverse()) {
+    const key = identity(node), alike = unused.get(key) ?? [];
+    alike.push(node);
+    unused.set(key, alike);
+  }
+  const nodes = [...wanted.childNodes].map(node => {
+    const old = unused.get(identity(node))?.pop();
+    if (old) merge(old, node);
+    return old ?? node;
+  });
+  for (const node of [...unused.values()].flat()) node.remove();
+  let next = shown.firstChild;
+  for (const node of nodes) {
+    if (node === next) next = node.nextSibling;
+    else shown.insertBefore(node, next);
+  }
 }
 
 /** @param {ChildNode} shown @param {ChildNode} wanted */
 function merge(shown, wanted) {
   if (shown.isEqualNode(wanted)) return;
-  if (!(shown instanceof Element && wanted instanceof Element) || shown.tagName !== wanted.tagName) {
-    shown.replaceWith(wanted);
+  if (!(shown instanceof Element && wanted instanceof Element)) {
+    shown.nodeValue = wanted.nodeValue;
     return;
   }
   for (const name of shown.getAttributeNames()) if (!wanted.hasAttribute(name)) shown.removeAttribute(name);

@@ -1,6 +1,6 @@
 // The messages of a queue: browsing, searching and selecting.
 import { ApiError, get } from './api.js';
-import { BulkButtons, markQueue, runBulk } from './bulk.js';
+import { BulkButtons, runBulk, wholeQueue } from './bulk.js';
 import { CheckedMessages } from './checked.js';
 import { h, update } from './dom.js';
 import { number } from './format.js';
@@ -8,7 +8,7 @@ import { Pager } from './pager.js';
 import { badge, bar, button, form, link, searchBox, select, stack, table, timestamp } from './widgets.js';
 
 /**
- * @import { Scan, Selection } from './bulk.js'
+ * @import { Progress, Scan, Selection } from './bulk.js'
  * @import { Message } from './message.js'
  * @typedef {{messages: Message[], next: string, selection: Selection, incomplete?: boolean}} Listing
  */
@@ -32,7 +32,8 @@ const messageTable = (queue, messages, checked) => table('Messages', messages, [
 ], 'No messages found.');
 
 /** @param {Message[]} messages @returns {Selection} */
-const found = messages => ({ scope: 'found', request: { messages: messages.map(({ id, token }) => ({ id, token })) } });
+const found = messages =>
+  ({ scope: 'found', size: messages.length, request: { messages: messages.map(({ id, token }) => ({ id, token })) } });
 
 /** @param {import('./view.js').View} view @param {string} queue */
 export function messageList(view, queue) {
@@ -57,20 +58,21 @@ export function messageList(view, queue) {
   wanted.oninput = key.onchange = showActions;
 
   /**
-   * Returns the number of matches, or nothing if the user has cancelled.
+   * Returns the totals, or nothing if the user has cancelled.
    * @param {'search' | 'count'} action @param {Scan} request @param {Message[]} [messages] Receives those of a search.
    */
   const scan = async (action, request, messages) => {
     const { signal } = search;
-    let matches = 0;
+    /** @type {Progress | undefined} */
+    let totals;
     cancel.hidden = false;
     showActions();
     try {
-      await runBulk(action, queue, request, (text, { done }) => {
+      await runBulk(action, queue, request, (text, line) => {
         progress.textContent = text;
-        matches = done;
+        totals = line;
       }, signal, line => line.message && messages?.push(line.message));
-      return matches;
+      return totals;
     } catch (error) {
       if (!signal.aborted) throw error;
       if (signal === search.signal) progress.append(' The search was cancelled.');
@@ -84,17 +86,17 @@ export function messageList(view, queue) {
   const findText = async text => {
     /** @type {Message[]} */
     const messages = [];
-    const matches = await scan('search', { all: true, text }, messages);
+    const matches = (await scan('search', { all: true, text }, messages))?.done;
     if (matches === MAX_FOUND) progress.append(' The search stopped at its limit, so more may match.');
     return { messages, next: '', selection: found(messages), incomplete: matches === undefined || matches === MAX_FOUND };
   };
   const countMatches = async () => {
-    const counted = listing, text = applied.value, { mark: before } = await markQueue(queue);
-    if (!counted || counted !== listing || !cancel.hidden) return;
+    const counted = listing;
+    if (!counted || !cancel.hidden) return;
     search = new AbortController();
-    const limit = await scan('count', { all: true, text, before });
-    if (limit === undefined) return;
-    counted.selection = { scope: 'found', request: { all: true, text, limit, before } };
+    const totals = await scan('count', { all: true, text: applied.value });
+    if (!totals?.mark) return;
+    counted.selection = { scope: 'found', size: totals.done, request: { all: true, before: totals.mark } };
     counted.incomplete = false;
     showActions();
   };
@@ -103,7 +105,7 @@ export function messageList(view, queue) {
     /** @type {{messages: Message[], next: string, depth: number, mark: string}} */
     const page = await get('qmgrd/messages', { queue, [query.key]: query.value || null, ...pager.query }).catch(explainInhibited);
     if (query.value) return { ...page, selection: found(page.messages) };
-    return { ...page, selection: { scope: 'all', request: { all: true, limit: page.depth, before: page.mark } } };
+    return { ...page, selection: wholeQueue(page) };
   };
   /** @param {Listing | undefined} result */
   const show = result => {

@@ -1,6 +1,6 @@
 // One queue: its state, its applications and its messages.
 import { display, get } from './api.js';
-import { askRetry, markQueue } from './bulk.js';
+import { askRetry, countQueue } from './bulk.js';
 import { changeList } from './changes.js';
 import { diagnose, loadErrors, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
@@ -28,11 +28,7 @@ function state(view, name, clear) {
   const element = stack(), traffic = new Traffic();
   /** @type {Set<string>} */
   const denied = new Set();
-  let shownDepth = 0;
-  const retryAll = async () => {
-    const limit = shownDepth, { depth, mark } = await markQueue(name);
-    askRetry(name, { scope: 'all', request: { all: true, limit: Math.min(limit, depth), before: mark } });
-  };
+  const retryAll = async () => askRetry(name, await countQueue(name));
   element.addEventListener('click', ({ target }) => {
     if (target instanceof HTMLElement && 'retry' in target.dataset) view.attempt(retryAll);
   });
@@ -46,7 +42,6 @@ function state(view, name, clear) {
       const q = page.queues.find(queue => queue.name === name);
       update(clear, q && clearQueue(name, q.depth));
       if (!q) return update(element);
-      shownDepth = q.depth;
       traffic.add(page);
       const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
         sizeText(q), readElsewhere(q)];

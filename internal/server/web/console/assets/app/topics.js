@@ -173,7 +173,8 @@ const subscription = (s, frees) => withCommand(`${visible(s.filter)} (${subscrip
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
 function topicCard({ self: u }) {
-  const publishers = u.connections?.map(id => withCommand('Open for output', id && closeConnection(id)));
+  const publishers = u.connections?.map(id =>
+    withCommand('Open for output', id && closeConnection(id, `a publisher that has '${visible(u.topic)}' open`)));
   const wildcard = u.topic.split('/').some(level => level === '#' || level === '+'); // CLEAR would match other topics
   return card(u.unused ? 'This topic is unused' : 'Why this topic is in use', h('p', { class: 'wrap' }, `Kept by ${reasons(u).join(', ')}.`), fields([
     ['Topic object', u.object && withCommand(u.object, !u.object.startsWith('SYSTEM.') &&
