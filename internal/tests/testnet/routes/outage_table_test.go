@@ -1,8 +1,6 @@
 package routes
 
 import (
-	"cmp"
-	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -18,13 +16,12 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-var outageSubject = flag.String("outage-subject", "", "a released commit that TestOutageTable judges in place of the current code")
-
 const (
 	tableBacklog = 20               // messages on each route
 	tableOutage  = 15 * time.Second // longer than the default retries of one message, on any route
-	tableGrace   = 3 * time.Second  // added for the earlier releases, so that a busy machine cannot save them a retry
-	oneRetry     = 1                // messages by which the timing of one retry can change a count
+	channelRetry = 10 * time.Second // for how long a receiver retries one message
+	putDisabled  = "PUT(DISABLED)"
+	tableRoom    = 5 // MAXDEPTH of a full destination
 )
 
 // tableRoutes all end on A, each at the queue NAME.OUT. They begin at NAME.IN.
@@ -43,87 +40,74 @@ type outageCase struct {
 // fates counts what has become of a route's messages.
 type fates struct{ arrived, deadLettered, waiting, discarded int }
 
-func (f fates) worseThan(other fates) bool {
-	return f.arrived < other.arrived-oneRetry || f.discarded > other.discarded+oneRetry
+// limits returns how many messages must arrive by a route after an outage of some length, and how many it may discard.
+func (c outageCase) limits(route string, lasted time.Duration) (minArrived, maxDiscarded int) {
+	persistent, overChannel := c.class == "persistent", route == "CHANNEL" || route == "CLUSTER"
+	canWait := persistent && route != "FLOW" || route == "DELAY" || c.class == "HIGH" && overChannel
+	switch {
+	case canWait && !c.deadq:
+		minArrived = tableBacklog
+	case overChannel: // it gives up on one message at a time, and its timing can cost one more
+		minArrived = tableBacklog - int(lasted/channelRetry) - 1
+	case c.fault != putDisabled:
+		minArrived = tableRoom
+	}
+	if persistent || c.deadq && route != "FLOW" {
+		return minArrived, 0
+	}
+	return minArrived, tableBacklog - minArrived
 }
 
-// TestOutageTable gives the current code and earlier releases the same outage of a destination, with default retries, and the same restores.
+// TestOutageTable counts what an outage of a destination costs on each route, with default retries. It also restores a hub.
 func TestOutageTable(t *testing.T) {
 	testtier.Long(t)
-	releases := slices.Concat(testnet.ReleasesSince(testnet.FifthRelease), []string{""})
-	subject := slices.Index(releases, *outageSubject)
-	if subject < 1 {
-		t.Fatalf("-outage-subject must be one of %q", releases[1:])
-	}
-	row := func(title string, compare func(*testing.T)) {
+	row := func(title string, run func(*testing.T)) {
 		if os.Getenv("QMGRD_OUTAGES") != "sample" || slices.Contains(outageSample, title) {
 			t.Run(title, func(t *testing.T) {
 				t.Parallel()
-				compare(t)
+				run(t)
 			})
 		}
 	}
 	for partner := range silentPartners {
-		row("restore beside a "+partner+" partner", func(t *testing.T) { compareRestores(t, partner, releases[:subject+1]) })
+		row("restore beside a "+partner+" partner", func(t *testing.T) { checkRestore(t, partner) })
 	}
 	for _, class := range []string{"persistent", "HIGH", "NORMAL"} {
 		for _, deadq := range []bool{false, true} {
-			for name, fault := range map[string]string{"disabled": "PUT(DISABLED)", "full": "MAXDEPTH(5)"} {
+			for name, fault := range map[string]string{"disabled": putDisabled, "full": fmt.Sprintf("MAXDEPTH(%d)", tableRoom)} {
 				title := fmt.Sprintf("%s %s DEADQ=%t", class, name, deadq)
-				row(title, func(t *testing.T) { compareOutages(t, outageCase{fault, deadq, class}, releases[:subject+1]) })
+				row(title, func(t *testing.T) { checkOutage(t, outageCase{fault, deadq, class}) })
 			}
 		}
 	}
 }
 
-// compareOutages judges the last release by the others. Its outage lies within theirs.
-func compareOutages(t *testing.T, c outageCase, releases []string) {
-	var networks []*outageNetwork
-	for _, release := range releases {
-		networks = append(networks, startOutageNetwork(t, c, release))
-	}
-	earlier, subject := networks[:len(networks)-1], networks[len(networks)-1]
-	var commits []func()
-	for _, w := range networks {
-		commits = append(commits, w.send(numbered(tableBacklog), c.class == "persistent"))
-		w.alterDestinations(c.fault) // only now, because some routes refuse a put for a disabled queue
-	}
-	for _, commit := range commits {
-		commit()
-	}
-	const repaired = "PUT(ENABLED) MAXDEPTH(5000)"
+func checkOutage(t *testing.T, c outageCase) {
+	w := startOutageNetwork(t, c)
+	commit := w.send(numbered(tableBacklog), c.class == "persistent")
+	w.alterDestinations(c.fault) // only now, because some routes refuse a put for a disabled queue
+	began := time.Now()
+	commit()
 	time.Sleep(tableOutage)
-	subject.alterDestinations(repaired)
-	time.Sleep(tableGrace)
-	for _, w := range earlier {
-		w.alterDestinations(repaired)
-	}
-	results := subject.count()
-	for _, w := range earlier {
-		before := w.count()
-		for _, r := range tableRoutes {
-			got := results[r.name]
-			row := fmt.Sprintf("%-9s %s %+v, %s %+v", r.name, subject.release, got, w.release, before[r.name])
-			lostPersistent := c.class == "persistent" && got.discarded > 0
-			if lostPersistent || got.worseThan(before[r.name]) {
-				t.Error("WORSE:", row)
-			} else {
-				t.Log(row)
-			}
+	w.alterDestinations("PUT(ENABLED) MAXDEPTH(5000)")
+	lasted := time.Since(began)
+	results := w.count()
+	for _, r := range tableRoutes {
+		got := results[r.name]
+		t.Logf("%-9s %+v after %v", r.name, got, lasted.Round(time.Second))
+		if minArrived, maxDiscarded := c.limits(r.name, lasted); got.arrived < minArrived || got.discarded > maxDiscarded {
+			t.Errorf("%s: at least %d must arrive, and at most %d may be discarded", r.name, minArrived, maxDiscarded)
 		}
 	}
 }
 
-// outageNetwork runs one release. No two of its routes share a channel, so none holds up another.
-type outageNetwork struct {
-	network
-	release string
-}
+// outageNetwork has no two routes that share a channel, so none holds up another.
+type outageNetwork struct{ network }
 
-func startOutageNetwork(t *testing.T, c outageCase, release string) *outageNetwork {
-	w := &outageNetwork{network{T: t, sites: map[string]*site{}}, cmp.Or(release, "current")}
+func startOutageNetwork(t *testing.T, c outageCase) *outageNetwork {
+	w := &outageNetwork{network{T: t, sites: map[string]*site{}}}
 	for _, name := range []string{"A", "B", "C"} {
-		w.sites[name] = &site{Node: testnet.New(t, name, testnet.Options{Process: true, Release: release})}
+		w.sites[name] = &site{Node: testnet.New(t, name, testnet.Options{Process: true})}
 	}
 	qsgtest.Start(t, w.sites["A"].Node, w.sites["B"].Node)
 	w.sites["C"].Start()
@@ -251,7 +235,7 @@ func (w *outageNetwork) count() map[string]fates {
 				continue
 			}
 			if seen[match[0]] {
-				w.Errorf("%s has doubled %s", w.release, match[0])
+				w.Errorf("%s has been doubled", match[0])
 			}
 			seen[match[0]] = true
 			counts[match[1]]++
