@@ -14,5 +14,5 @@ crash-network-view: ## view 500 simulated networks, each with one lasting fault
 crash-admin: ## balance real clients in a changing uniform cluster, for 200 rounds
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/tests/testnet/administration
 
-crash-mixed: ## connect each earlier release to this one, and upgrade it
+crash-mixed: ## run the last release beside this one, and open every release's data
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m ./internal/tests/testnet/mixed

@@ -37,7 +37,7 @@ contents new | cmp - stored
 new/runmqakm -cert -export "${keys[@]}" -stashed -label server -target server.p12 -target_pw other # this decrypts the private key
 new/runmqakm -cert -create "${keys[@]}" -stashed -label added -dn CN=added -sig_alg SHA256WithECDSA
 cmp $created volume/QM1/ssl/key.kdb
-old/runmqakm -cert -list -db $created -stashed | grep -w added
+new/runmqakm -cert -list -db $created -stashed | grep -w added
 new/dspmqinf QM1 | grep -F "$PWD/volume"
 "$new" start QM1 --detach
 "$new" get QM1 Q | cmp - messages

@@ -166,24 +166,13 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 	wantTexts(t, fresh.Drain("Q"), sent[1:]...)
 }
 
-func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
+func TestRollingUpgradeOfAGroup(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	withoutDirect := testnet.PartnersBetween(testnet.SecondRelease, testnet.SeventhRelease)
-	for _, release := range slices.Concat(withoutDirect, testnet.PartnersSince(testnet.EighthRelease)) {
-		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
-	}
-}
-
-func upgradeGroup(t *testing.T, release string) {
-	members := startGroup(t, 3, node.Config{}, testnet.Options{Release: release})
+	members := startGroup(t, 3, node.Config{}, testnet.Options{Release: testnet.PreviousRelease})
 	members[0].share("KEPT", "")
 	members[0].share("PASSED", "")
 	defineTraffic(members...)
-	hasDirect, initialMode := testnet.IsSince(testnet.EighthRelease, release), direct.Off
-	if hasDirect {
-		initialMode = direct.Persistent
-	}
 	var kept []string
 	for step, upgraded := range members {
 		for i, m := range members {
@@ -203,28 +192,22 @@ func upgradeGroup(t *testing.T, release string) {
 		if step == 0 {
 			mode, err := node.Direct(t.Context(), upgraded.config, "")
 			check(t, err)
-			equal(t, mode, initialMode)
+			equal(t, mode, direct.Persistent)
 			_, err = node.Direct(t.Context(), upgraded.config, direct.All)
 			check(t, err)
 		}
-		if hasDirect {
-			upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ALL)")
-		} else if step < len(members)-1 { // the mode takes effect with the last upgrade
-			upgraded.WaitFor("DISPLAY GROUP", "DIRECT(OFF)")
-		}
+		upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ALL)")
 	}
 	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
-	if testnet.IsSince(testnet.SeventhRelease, release) {
-		goBack(t, members, release)
-	}
+	goBack(t, members)
 	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")
 	members[0].Stop()
 	members[0].checkFinds(t, "")
 	wantTexts(t, members[1].Drain("KEPT"), kept...)
 }
 
-// goBack returns the last member to a release while messages go directly to it.
-func goBack(t *testing.T, members []*member, release string) {
+// goBack returns the last member to the previous release while messages go directly to it.
+func goBack(t *testing.T, members []*member) {
 	from, to := members[1], members[2]
 	route, sender := newLedger(), from.open(t, "NEXT", mq.Output)
 	ctx, stop := context.WithCancel(t.Context())
@@ -247,7 +230,7 @@ func goBack(t *testing.T, members []*member, release string) {
 		}
 		return settled
 	})
-	to.Node = testnet.New(t, to.Name, testnet.Options{DataDir: to.DataDir, Release: release})
+	to.Node = testnet.New(t, to.Name, testnet.Options{DataDir: to.DataDir, Release: testnet.PreviousRelease})
 	to.Start()
 	waitJoined(t, to)
 	stop()

@@ -72,3 +72,39 @@ func openGroup(t *testing.T, release string, mode direct.Mode, end func(*testnet
 		from.awaitLink(t, to)
 	}
 }
+
+func TestSharedQueueDataOfEachRelease(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, release := range testnet.ReleasesSince(testnet.SecondRelease) {
+		t.Run(release, func(t *testing.T) { upgradeGroupTogether(t, release) })
+	}
+}
+
+func upgradeGroupTogether(t *testing.T, release string) {
+	members := startGroup(t, 3, node.Config{}, testnet.Options{Release: release})
+	members[0].share("KEPT", "")
+	defineTraffic(members...)
+	var kept []string
+	for _, m := range members {
+		texts := append(numbered(10), strings.Repeat(m.Name, 2000), strings.Repeat(m.Name, 275<<10))
+		m.Put("KEPT", texts...)
+		kept = append(kept, texts...)
+	}
+	testnet.UpgradeTogether(members[2].Node, members[1].Node, members[0].Node)
+	waitJoined(t, members...)
+
+	wantMode := direct.Off
+	if testnet.IsSince(testnet.EighthRelease, release) {
+		wantMode = direct.Persistent
+	}
+	mode, err := node.Direct(t.Context(), members[0].config, "")
+	check(t, err)
+	equal(t, mode, wantMode)
+	setDirect(t, direct.All, members...)
+	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
+	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")
+	members[0].Stop()
+	members[0].checkFinds(t, "")
+	wantTexts(t, members[1].Drain("KEPT"), kept...)
+}

@@ -23,12 +23,15 @@ const (
 	SixthRelease   = "3809e7bf" // 0.6.0: patched headers
 	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
 	EighthRelease  = "b7cf5e68" // 0.8.0: MQTT sessions and direct delivery
+	NinthRelease   = "2428612d" // 0.9.0: a stop in place, and kept retained publications
 )
 
-// Releases lists the commit of every release, oldest first. The compatibility tests range over it.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
+// Releases lists the commit of every release, oldest first. The data of each must open.
+var Releases = []string{
+	FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease, NinthRelease,
+}
 
-// PreviousRelease is the latest release.
+// PreviousRelease is the latest release, and the only one that may run beside the current code.
 var PreviousRelease = Releases[len(Releases)-1]
 
 // ReleasesSince returns a release and all later ones.
@@ -36,18 +39,6 @@ func ReleasesSince(first string) []string { return Releases[slices.Index(Release
 
 // IsSince reports whether a release is first or a later one.
 func IsSince(first, release string) bool { return slices.Contains(ReleasesSince(first), release) }
-
-// PartnersSince returns the releases that a test connects to the current code: the latest, or ReleasesSince(first) with
-// QMGRD_RELEASES=all or a full-size budget.
-func PartnersSince(first string) []string { return PartnersBetween(first, PreviousRelease) }
-
-// PartnersBetween is PartnersSince for a test of what the releases up to last lack.
-func PartnersBetween(first, last string) []string {
-	if os.Getenv("QMGRD_RELEASES") == "all" || testtier.FullSize() {
-		return Releases[slices.Index(Releases, first) : slices.Index(Releases, last)+1]
-	}
-	return []string{last}
-}
 
 // lockDir creates a directory and waits until no other test, in any process, has it locked.
 func lockDir(t testing.TB, dir string) (unlock func()) {
@@ -81,7 +72,7 @@ func Released(t testing.TB, commit string) string {
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
-	source, partial := ReleasedSource(t, commit, "."), fmt.Sprint(program, ".", os.Getpid())
+	source, partial := releasedSource(t, commit), fmt.Sprint(program, ".", os.Getpid())
 	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", partial, "./cmd/qmgrd")
 	if err := os.Rename(partial, program); err != nil {
 		t.Fatal(err)
@@ -89,8 +80,8 @@ func Released(t testing.TB, commit string) string {
 	return program
 }
 
-// ReleasedSource returns a temporary copy of a folder of a released commit.
-func ReleasedSource(t testing.TB, commit, folder string) string {
+// releasedSource returns a temporary copy of a released commit.
+func releasedSource(t testing.TB, commit string) string {
 	t.Helper()
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
 		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow", commit)
@@ -101,9 +92,9 @@ func ReleasedSource(t testing.TB, commit, folder string) string {
 	}
 	source := t.TempDir()
 	archive := filepath.Join(source, "source.tar")
-	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit, folder)
+	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit)
 	run(t, source, "tar", "-xf", archive)
-	return filepath.Join(source, folder)
+	return source
 }
 
 // run runs a program that must succeed, and returns its output.
@@ -137,6 +128,19 @@ func (n *Node) Upgrade() {
 		n.Start()
 	}
 }
+
+// UpgradeTogether stops all nodes before it upgrades any, as an upgrade from a release before PreviousRelease must.
+func UpgradeTogether(nodes ...*Node) {
+	for _, n := range nodes {
+		n.Stop()
+	}
+	for _, n := range nodes {
+		n.Upgrade()
+	}
+}
+
+// Release returns the commit of the release that runs the node, or "" for the current code.
+func (n *Node) Release() string { return n.opt.Release }
 
 // StartRelease undoes Upgrade for a stopped node, whose data that release must be able to open.
 func (n *Node) StartRelease(commit string) {

@@ -87,19 +87,6 @@ func TestLinkedDirectoryAndKeyDataOfEachRelease(t *testing.T) {
 	}
 }
 
-func TestSavedHighMessagesPassBetweenReleases(t *testing.T) {
-	testtier.Long(t)
-	script, err := filepath.Abs("../../../../testdata/upgrade/saved.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(script, testnet.Released(t, testnet.SeventhRelease), currentProgram(t))
-	cmd.Dir = t.TempDir()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-}
-
 // All three instances are down at once, so none can replace its data with a copy from the earlier release.
 func TestReplicatedDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)
@@ -141,6 +128,9 @@ func openReplicated(t *testing.T, release string, end func(*node)) {
 		for _, n := range r.Instances {
 			step(n)
 		}
+	}
+	if !patches { // the upgraded instances must agree on the newer format
+		queues = append(queues, fillSubscribers(t, r, texts)...)
 	}
 	active := r.AwaitInSync()
 	expectReplicated(t, r, queues, texts)

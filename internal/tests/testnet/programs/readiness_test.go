@@ -133,7 +133,7 @@ func TestRecoverySiteNeedsItsReplicationKey(t *testing.T) {
 
 func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
 	testtier.Long(t)
-	for _, release := range []string{"", testnet.FifthRelease} {
+	for _, release := range []string{"", testnet.PreviousRelease} {
 		t.Run("east runs "+release, func(t *testing.T) {
 			t.Parallel()
 			east, west := newRegions(t, 1)
@@ -147,11 +147,7 @@ func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
 			east.mqsc("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH)\nDEFINE QLOCAL(OLD) DEFPSIST(YES)")
 			east.do("obstacle", "qmgrd", "put", "QM1", "OLD")
 			east.do("kept", "qmgrd", "put", "QM1", "HIGH")
-			askers := []*region{west, east}
-			if release != "" { // its command cannot tell
-				askers = askers[:1]
-			}
-			for _, r := range askers {
+			for _, r := range []*region{west, east} {
 				east.awaitCopy()
 				out, code := r.hosts[0].run("", "qmgrd", "recovery", "switch", "QM1", "--timeout", "1m")
 				if code == 0 || code == exitUnchanged || !strings.Contains(out, "west.mqsc:1") || !strings.Contains(out, "Group east is live again") {

@@ -31,15 +31,25 @@ func (r *region) stop() {
 	}
 }
 
-func TestRecoveryGroupOfEachRelease(t *testing.T) {
+func TestRecoveryGroupDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)
 	for _, release := range testnet.ReleasesSince(testnet.FifthRelease) {
-		for _, how := range []string{"stopped", "killed", "recovery site first", "live site first"} {
+		for _, how := range []string{"stopped", "killed"} {
 			t.Run(release+" "+how, func(t *testing.T) {
 				t.Parallel()
 				upgradeRegions(t, release, how)
 			})
 		}
+	}
+}
+
+func TestRollingUpgradeOfRecoveryGroupsCanBeUndone(t *testing.T) {
+	testtier.Long(t)
+	for _, how := range []string{"recovery site first", "live site first"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			upgradeRegions(t, testnet.PreviousRelease, how)
+		})
 	}
 }
 
@@ -80,9 +90,6 @@ func upgradeRegions(t *testing.T, release, how string) {
 		send("mixed")
 		send("still")
 		end(first)
-		if first.hasPatchedHeaders() && !testnet.IsSince(testnet.SixthRelease, release) {
-			t.Fatal("the newest format is in use beside the released program")
-		}
 		first.runRelease(released) // the upgrade can still be undone
 		first.start()
 		send("back")
@@ -117,15 +124,13 @@ func (r *region) hasPatchedHeaders() bool {
 	return string(format) == "qmgrd-store 8\n"
 }
 
-func TestRecoveryUpgradeOneSiteAtATimeUnderTraffic(t *testing.T) {
+func TestRollingUpgradeOfRecoveryGroupsUnderTraffic(t *testing.T) {
 	testtier.Long(t)
-	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
-		for _, first := range []string{"recovery", "live"} {
-			t.Run(release+" "+first+" site first", func(t *testing.T) {
-				t.Parallel()
-				upgradeUnderTraffic(t, testnet.Released(t, release), first == "live")
-			})
-		}
+	for _, first := range []string{"recovery", "live"} {
+		t.Run(first+" site first", func(t *testing.T) {
+			t.Parallel()
+			upgradeUnderTraffic(t, testnet.Released(t, testnet.PreviousRelease), first == "live")
+		})
 	}
 }
 

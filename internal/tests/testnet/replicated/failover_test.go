@@ -113,13 +113,7 @@ func TestNothingIsLostWithTheActiveDisk(t *testing.T) {
 func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for _, release := range testnet.PartnersSince(testnet.ThirdRelease) {
-		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
-	}
-}
-
-func rollingUpgrade(t *testing.T, release string) {
-	r := startRig(t, testnet.NewReleasedReplicated(t, "QM1", release))
+	r := startRig(t, testnet.NewReleasedReplicated(t, "QM1", testnet.PreviousRelease))
 	r.MQSC("DEFINE QLOCAL(HUGE) DEFPSIST(YES) REPLACE")
 	for _, q := range []string{"S1", "S2", "S3", "S4"} {
 		r.MQSC("DEFINE QLOCAL(%s) REPLACE\nDEFINE SUB(%[1]s) TOPICSTR('news') DEST(%[1]s) PSPROP(NONE) REPLACE", q)
@@ -144,9 +138,6 @@ func rollingUpgrade(t *testing.T, release string) {
 		last.Launch()
 		r.AwaitInSync()
 		progress()
-		if slices.ContainsFunc(r.Instances, hasPatchedHeaders) && !testnet.IsSince(testnet.SixthRelease, release) {
-			t.Error("the newest format is in use beside the released program")
-		}
 		last.Upgrade()
 		r.AwaitInSync()
 		progress()

@@ -13,15 +13,9 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// TestRoutesBetweenReleases takes every route between an old queue manager and a new one, in both directions.
+// TestRoutesBetweenReleases takes every route between the previous release and the current code, in both directions.
 func TestRoutesBetweenReleases(t *testing.T) {
 	testtier.Long(t)
-	for _, release := range testnet.PartnersSince(testnet.ThirdRelease) {
-		t.Run(release, func(t *testing.T) { routesWith(t, release) })
-	}
-}
-
-func routesWith(t *testing.T, release string) {
 	for _, old := range []string{"A", "B"}[:testnet.Rounds(t, 1, 2)] { // the voter, and another member
 		t.Run("old "+old, func(t *testing.T) {
 			var list []*plan
@@ -34,37 +28,22 @@ func routesWith(t *testing.T, release string) {
 					}
 				}
 			}
-			startNetwork(t, release, old).run(list)
+			startNetwork(t, testnet.PreviousRelease, old).run(list)
 		})
 	}
 }
 
-// mixedPlan avoids two faults of 0.3.0: it dead-letters reports on segments, and intra-group queuing drops all
-// properties unless one of them is a user's.
 func mixedPlan(seed int, l leg) *plan {
 	r := rand.New(rand.NewPCG(uint64(seed), 2))
 	p := &plan{seed: seed, sender: mqClient, receiver: mqClient, legs: []leg{l}, blockage: unblocked, outage: noOutage}
 	p.messages = newMessages(r, p)
-	for i := range p.messages {
-		if m := &p.messages[i]; m.Flags&mq.Segment != 0 {
-			m.Report = 0
-		} else {
-			m.properties = append(m.properties, property{"user", "any"})
-		}
-	}
 	return p
 }
 
 // A hierarchy inside a queue-sharing group replays through the shared transmission queue.
 func TestRetainedPublicationsInAGroupBetweenReleases(t *testing.T) {
 	testtier.Long(t)
-	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
-		t.Run(release, func(t *testing.T) { replayInAGroupWith(t, release) })
-	}
-}
-
-func replayInAGroupWith(t *testing.T, release string) {
-	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: release})
+	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: testnet.PreviousRelease})
 	qsgtest.Start(t, current, old)
 	current.MQSC("ALTER QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) MAXDEPTH(100)")
 	old.MQSC("ALTER QMGR PARENT(A)")
