@@ -44,4 +44,5 @@ mqsc 'DISPLAY AGGRSTATUS(BOOKING) TYPE(OPEN)' | grep '^  '
 step 'kill -9 and restart: the booking completes with the stored replies'
 kill -9 "$(qmgrd status DEMO --json | sed 's/.*"pid":\([0-9]*\).*/\1/')"
 retry qmgrd start DEMO --detach
+mqsc 'START FLOW(TAXI)' >/dev/null
 expect BOOKING.DONE complete

@@ -59,6 +59,8 @@ func (f *flow) prepareWith(modules *library, found graph.Findings) *prepared {
 		}
 	}
 	f.needsBLOB = f.needsBLOB && !slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Type == "RESETCD" })
+	f.lacksWire = len(f.graph.CutOffNodes()) > 0
+	f.markFanInInputs()
 	f.checkInputs(&found)
 	f.checkReplyQueues(&found)
 	for _, b := range f.bindings {
@@ -67,8 +69,9 @@ func (f *flow) prepareWith(modules *library, found graph.Findings) *prepared {
 	return &prepared{flow: f, found: found}
 }
 
-// checkAgainst looks for conflicts with the other flows that run.
+// checkAgainst is for a flow that is to start. It looks for dead ends, and for conflicts with the other flows that run.
 func (p *prepared) checkAgainst(others []*flow) {
+	p.found = append(p.found, p.graph.CheckDeadEnds()...)
 	p.checkPaths(&p.found, others)
 	p.checkAggregateNames(&p.found, others)
 }
@@ -182,6 +185,19 @@ func (f *flow) implement(n *node, found *graph.Findings) (err error) {
 	return err
 }
 
+func (f *flow) markFanInInputs() {
+	if len(f.fanIns) == 0 {
+		return
+	}
+	controls := f.graph.ControlInputs()
+	for _, fan := range f.fanIns {
+		replies := f.graph.ReplyInputs(fan.node.Name)
+		for _, in := range f.inputs {
+			in.feedsFanIn = in.feedsFanIn || replies[in.node.Name] || controls[in.node.Name]
+		}
+	}
+}
+
 func (f *flow) checkInputs(found *graph.Findings) {
 	e, readers := f.engine, map[string]int{}
 	for _, in := range f.inputs {
@@ -197,7 +213,7 @@ func (f *flow) checkInputs(found *graph.Findings) {
 		if in.exclusive && (f.graph.Instances > 0 && !in.node.Serial() || readers[e.baseQueue(queue)] > 1) {
 			found.Warnf("NOSHARE", in.node.Name, "queue %s is NOSHARE or DEFSOPT(EXCL), so only one thread can read it (reason 2042)", queue)
 		}
-		if e.queueAttr(queue, "BOQNAME") == "" && objdef.Blank(e.qm.QmgrDef().Get("DEADQ")) {
+		if !in.feedsFanIn && e.queueAttr(queue, "BOQNAME") == "" && objdef.Blank(e.qm.QmgrDef().Get("DEADQ")) {
 			found.Infof(in.node.Name, "queue %s has no BOQNAME and there is no DEADQ, so a poison message would block it", queue)
 		}
 	}

@@ -77,12 +77,14 @@ func (e *Engine) startCommand(r *executor.Request) *attr.Reply {
 	}
 	switch e.flow(o.Name).status() {
 	case "RUNNING":
-		return r.Success(fmt.Sprintf("flow %s is already running.", o.Name))
+		return command.WithWarnings(r.Success(fmt.Sprintf("flow %s is already running.", o.Name)), e.clearStop(o.Name))
 	case "STOPPING":
 		return rejectf("flow %s is still stopping; wait, or use STOP FLOW MODE(FORCE)", o.Name)
 	}
 	e.markFinished(o.Name)
+	warnings := e.clearStop(o.Name)
 	reply := findingsReply(e.startFlow(r.Context(), o.Def()))
+	reply.Msgs = append(reply.Msgs, warnings...)
 	definesFanIn := e.fanInCheck()
 	reply.Msgs = append(reply.Msgs, e.warnOfStalled(func(s stalled) bool { return !definesFanIn(s.aggregate) })...)
 	if !reply.Failed() {
@@ -100,13 +102,14 @@ func (e *Engine) stopCommand(r *executor.Request) *attr.Reply {
 	if command.ParamOf(r.Command(), "MODE") == "FORCE" {
 		deadline = e.qm.Clock().After(forceDelay)
 	}
-	f, stopped := e.flow(name), r.Success(fmt.Sprintf("flow %s stopped.", name))
+	warnings := e.storeStop(name, either(command.Yes(r.Command(), "IGNSTATE"), stoppedUntilDefined, stoppedUntilStarted))
+	f, stopped := e.flow(name), command.WithWarnings(r.Success(fmt.Sprintf("flow %s stopped.", name)), warnings)
 	if !f.active() {
 		return stopped
 	}
 	finished := f.stop(r.Context(), deadline)
 	if !finished {
-		return r.Success(fmt.Sprintf("flow %s is stopping.", name))
+		return command.WithWarnings(r.Success(fmt.Sprintf("flow %s is stopping.", name)), warnings)
 	}
 	return command.WithWarnings(stopped, e.warnOfStalled(func(s stalled) bool { return s.hasFanIn(rosterOf(f).fanIn) }))
 }

@@ -75,6 +75,7 @@ func (p *program) handle(w *worker, a assembly) error {
 	case p.module.Kind == esql.Filter:
 		return w.propagate(p.node, filterTerminals[outcome], a)
 	case outcome != esql.True:
+		w.dropped = w.dropped || !h.propagated
 		return nil
 	}
 	return h.Propagate(esql.Propagation{Terminal: "OUT", Finalize: true,
@@ -87,6 +88,8 @@ type host struct {
 	node   *node
 	input  assembly
 	run    esql.Invocation
+
+	propagated bool // the module has run PROPAGATE
 }
 
 func newHost(w *worker, n *node, a assembly) *host {
@@ -105,6 +108,7 @@ func newHost(w *worker, n *node, a assembly) *host {
 
 // Propagate implements esql.Host. A tree that the statement names explicitly is used whatever CMPMODE says.
 func (h *host) Propagate(p esql.Propagation) error {
+	h.propagated = true
 	mode := treeModes[h.node.Get("CMPMODE")]
 	if p.Message != h.run.OutputRoot {
 		mode.root = true

@@ -55,12 +55,13 @@ func resume(t *testing.T, dir string, killAt int, then func(*rig)) {
 func queueMixedWork(r *rig) {
 	r.module("FILTER", "HASREPLIES", "RETURN LENGTH(Root.BLOB.BLOB) > 0;")
 	r.pair(60, 30, "F FILTER MODULE(HASREPLIES); BOOM THROW; TMOQ > F; F.TRUE > BOOM")
-	r.mqsc("STOP FLOW(FI); ALTER QLOCAL(F.REPLY) BOTHRESH(1); ALTER QLOCAL(SYSTEM.BROKER.AGGR.TIMEOUT) BOTHRESH(1) BOQNAME(HELD)")
+	r.contains(r.deploy("STOP FLOW(FI)", true), "Deployed") // unlike an operator's stop, this ends with the restart
+	r.mqsc("ALTER QLOCAL(F.REPLY) BOTHRESH(1); ALTER QLOCAL(SYSTEM.BROKER.AGGR.TIMEOUT) BOTHRESH(1) BOQNAME(HELD)")
 	r.start() // completes
 	r.reply("ABC")
 	r.start() // its timeout fails
 	r.reply("A")
-	r.mqsc("STOP FLOW(FO)")
+	r.contains(r.deploy("STOP FLOW(FO)", false), "Deployed")
 	r.start() // fans out and times out
 	r.stray()
 	r.put("F.REPLY", "no CorrelId")

@@ -289,6 +289,7 @@ func (ed *editor) submit() *attr.Reply {
 	}
 	putAll(ed.request.Change(), objects, ed.changes)
 	ed.markUnfinished()
+	ed.endStop()
 	return ed.request.Submit(command.WithWarnings(ed.request.Success(ed.title), ed.warnOfLostFanIns()))
 }
 

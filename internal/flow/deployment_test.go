@@ -234,7 +234,12 @@ func TestDeploymentKeepsInputsWired(t *testing.T) {
 		})
 		scenario(t, name+", started by its script", func(r *rig) {
 			r.flow("F", nodes+"IN > OUT")
-			r.contains(r.deploy(script, false), "reach no node that sends", "Deployed")
+			if name == "only error paths" {
+				r.contains(r.deploy(script, false), "reach no node that sends", "Deployed")
+				return
+			}
+			r.contains(r.deploy(script, true), "would reach no node that sends", "Nothing was changed")
+			r.want("O.OUT", r.start().body)
 		})
 	}
 	scenario(t, "a browsing input", func(r *rig) {
@@ -248,7 +253,7 @@ func TestDeploymentKeepsInputsWired(t *testing.T) {
 			"would no longer", "Nothing was changed")
 	})
 	scenario(t, "other loose ends", func(r *rig) {
-		r.contains(r.deploy(flowScript("F", nodes), false), "Note: flow F: node IN: the OUT terminal", "reach no node", "Deployed")
+		r.contains(r.deploy(flowScript("F", "IN MQINPUT QNAME(F.IN); T TRACE; IN > T"), false), "reach no node", "Deployed")
 		r.contains(r.deploy(flowScript("F", nodes+"SPARE PASSTHRU; IN > OUT"), false), "no wire leads to these nodes: SPARE", "Deployed")
 		r.equal("through a label", r.deploy(flowScript("F", nodes+"R ROUTELBL; L LABEL LABEL(X); IN > R; L > OUT"), false),
 			"Flow F is running.\nDeployed, with a pause of 0 ms.")

@@ -101,7 +101,7 @@ func (d *deployment) checkWiringOf(f *flow, old oldWiring, willRun bool) {
 	for _, fan := range f.fanIns {
 		for _, terminal := range comparedTerminals {
 			if a := (aggregate{fan.name, fan.prefix}); loses(fan.node.Node, terminal) {
-				d.Add(false, "flow %s: node %s: the %s terminal no longer reaches a node that sends, so the replies that go there are discarded; "+
+				d.Add(false, "flow %s: node %s: the %s terminal no longer reaches a node that sends, so the replies that go there are not delivered; "+
 					"%v has %d open aggregations", name, fan.node.Name, terminal, a, d.live.countOpen(a))
 			}
 		}
@@ -147,7 +147,7 @@ func (d *deployment) checkAutostart() error {
 		}
 	}
 	for _, def := range d.scratch.qm.Definitions("*", graph.ClassFlow) {
-		if runs[def.Name] || !def.Yes("AUTOSTART") || len(owners) == 0 {
+		if runs[def.Name] || !def.Yes("AUTOSTART") || len(owners) == 0 || d.live.storedStopOf(def.Name) != notStopped {
 			continue
 		}
 		err := d.CheckMemory()

@@ -1,11 +1,41 @@
 package flow
 
 import (
+	"fmt"
+
+	"github.com/rs/zerolog"
+
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Every way in which a flow drops a message is recorded here or in unprotected.go. docs/reference/message-loss.md lists them.
+
+// pathEnds records how the paths of an input message, or of the result of an aggregation, have ended.
+type pathEnds struct {
+	accounted bool  // something was put or stored, or a discard was recorded
+	dropped   bool  // a FILTER node or RETURN FALSE has dropped the message
+	looseNode *node // the first node at which a path has ended although nothing asked for that
+	terminal  string
+	getter    *node // the last MQGET node that has removed a message
+}
+
+// stranded reports whether the message would be lost only because a wire is missing.
+func (p *pathEnds) stranded() bool { return p.looseNode != nil && !p.accounted && !p.dropped }
+
+// endPath notes that a message has reached an unwired terminal.
+func (w *worker) endPath(n *node, terminal string) {
+	switch {
+	case n.Type == "FILTER" && !w.flow.lacksWire:
+		w.dropped = true
+	case n.Type == "TRACE" && !w.flow.lacksWire:
+	case n.Type == "FLOWORD" && (n.wired("FIRST") || n.wired("SECOND")):
+	case terminal == "NOMSG" && w.getter == n: // the end of a loop
+	case w.looseNode == nil:
+		w.looseNode, w.terminal = n, terminal
+	}
+}
 
 // discardOnCommit records messages that are gone if the unit of work commits.
 func (s *session) discardOnCommit(reason discard.Reason, count int) {
@@ -14,40 +44,90 @@ func (s *session) discardOnCommit(reason discard.Reason, count int) {
 	}
 }
 
-// account records the replies of an outcome that has no wire.
-func (f *fanIn) account(w *worker, o *aggr.Outcome) {
-	if terminal := resultTerminals[o.Result]; terminal == "" {
-		w.accounted = true // the reply is stored
-	} else if !f.node.wired(terminal) {
-		w.accounted = true
-		w.session.discardOnCommit(discard.FlowUnwired, len(o.Replies))
+// account deals with messages whose paths have all ended. If they are stranded, it moves them to the backout queue of source or to a
+// dead-letter queue. After an error the unit of work must be backed out.
+func (w *worker) account(source string, messages ...aggr.Reply) error {
+	if w.accounted || len(messages) == 0 {
+		return nil
 	}
+	if !w.stranded() {
+		w.session.discardOnCommit(discard.FlowNoOutput, len(messages))
+		return nil
+	}
+	if w.getter != nil { // only a backout can return the messages that it has removed
+		return w.raise(w.looseNode, fmt.Errorf("the %s terminal is not wired, so the message that node %s got would be lost", w.terminal, w.getter.Name))
+	}
+	why := "the " + w.terminal + " terminal is not wired; to discard such messages, wire it to a TRACE node"
+	for _, m := range messages {
+		if err := w.moveUnsent(w.looseNode, unprotected{Reply: m, source: source}, discard.FlowUnwired, why); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// accountEnd records input messages whose paths have all ended without output.
-func (w *worker) accountEnd(count int) {
-	if !w.accounted {
-		w.session.discardOnCommit(discard.FlowNoOutput, count)
+// accountAbandoned deals with the stored replies of results that failed before they sent anything. The error path that has caught the
+// failure had only the last reply. The others are discarded only if it has discarded that one.
+func (w *worker) accountAbandoned() error {
+	if !w.accounted && !w.stranded() {
+		w.session.discardOnCommit(discard.FlowNoOutput, len(w.abandoned))
+		return nil
 	}
+	for _, m := range w.abandoned {
+		err := w.moveUnsent(w.owner, m, discard.FlowFailed, "the result of its aggregation failed, and the error path had only the last reply")
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moveUnsent sets a message aside in the invocation's unit of work, and logs why.
+func (w *worker) moveUnsent(n *node, m unprotected, otherwise discard.Reason, why string) error {
+	queue, err := w.session.keepOrDiscard(m.source, m.Reply, otherwise)
+	if err != nil {
+		if mover.ClassOf(err).MustWait() {
+			w.outage = err
+		}
+		return w.raise(n, fmt.Errorf("message %X cannot be dead-lettered (%w), and %s", m.MD.MsgID[:], err, why))
+	}
+	if queue != "" {
+		w.flow.logAs(msgWarning, zerolog.WarnLevel, n, "message %X is moved to %s, because %s", m.MD.MsgID[:], queue, why)
+	}
+	return nil
+}
+
+// account is worker.account for the replies of an outcome.
+func (f *fanIn) account(w *worker, o *aggr.Outcome) error {
+	if w.accounted {
+		return nil
+	}
+	replies := make([]aggr.Reply, len(o.Replies))
+	for i, r := range o.Replies {
+		replies[i] = f.withSource(r)
+	}
+	return w.account(f.timeoutQueue(), replies...)
 }
 
 // setAside keeps a message that an MQGET node has removed but cannot pass on.
 func (g *getter) setAside(w *worker, r *getRequest) {
 	m := unprotectedOf(r)
+	var err error
 	switch {
 	case g.node.Yes("BROWSE"):
 	case g.stopWouldLose(w, r):
 		w.unprotected = append(w.unprotected, m)
-	case g.node.Get("TRANMODE") == "NO":
+	case g.outsideSyncpoint(r):
 		if !m.Persistent() || !w.rescue(m) {
 			w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowFailed, Count: 1, Object: w.flow.graph.Name})
 		}
 	case !m.Persistent():
-		w.session.discardOnCommit(discard.FlowFailed, 1)
+		_, err = w.session.keepOrDiscard(m.source, m.Reply, discard.FlowFailed)
 	default:
-		if _, err := w.session.sideline(m.source, m.MD, m.Data); err != nil {
-			w.session.tx.Fail(err) // no error path may commit the get
-		}
+		_, err = w.session.sideline(m.source, m.Reply, orWait)
+	}
+	if err != nil {
+		w.session.tx.Fail(err) // no error path may commit the get
 	}
 }
 

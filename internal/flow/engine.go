@@ -110,7 +110,7 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 	return nil
 }
 
-// Autostart starts the flows with AUTOSTART(YES) that have not been started yet. Failures are logged.
+// Autostart starts the flows with AUTOSTART(YES) that have been neither started nor stopped. Failures are logged.
 func (e *Engine) Autostart(ctx context.Context) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
@@ -124,6 +124,8 @@ func (e *Engine) Autostart(ctx context.Context) {
 	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
 		switch {
 		case !d.Yes("AUTOSTART") || e.flow(d.Name) != nil:
+		case e.storedStopOf(d.Name) != notStopped:
+			e.qm.Log().Info().Str("flow", d.Name).Msgf("flow %s stays stopped until START FLOW", d.Name)
 		case e.isUnfinished(d):
 			e.holdBack(d)
 		default:

@@ -44,7 +44,10 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 	}
 	f.logDamage(outcome)
 	f.logUnknown(outcome)
-	f.account(w, outcome)
+	if resultTerminals[outcome.Result] == "" { // the reply is stored
+		w.accounted = true
+		return nil
+	}
 	if outcome.Result == aggr.Completed {
 		w.persistent = w.persistent || outcome.Persistent()
 		f.consumed(w, outcome.Replies[:len(outcome.Replies)-1])
@@ -56,7 +59,24 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 			defer func() { w.onDeferral = outer }()
 		}
 	}
-	return f.propagate(w, outcome, a.withRequest(outcome.Caller))
+	before := w.pathEnds // what the last reply has caused so far does not account for the others
+	w.pathEnds = pathEnds{}
+	err = f.propagate(w, outcome, a.withRequest(outcome.Caller))
+	if err != nil {
+		if !w.accounted {
+			for _, r := range outcome.Replies[:len(outcome.Replies)-1] {
+				w.abandoned = append(w.abandoned, unprotected{Reply: f.withSource(r), source: f.timeoutQueue()})
+			}
+		}
+		w.accounted = w.accounted || before.accounted
+		return err
+	}
+	err = f.account(w, outcome)
+	if err != nil {
+		w.session.tx.Fail(err) // no error path may commit the end of the aggregation
+	}
+	w.accounted = true
+	return err
 }
 
 // propagate runs the paths of an outcome's terminal.
@@ -119,7 +139,7 @@ func (f *fanIn) logUnknown(o *aggr.Outcome) {
 	case f.node.wired("UNKNOWN"):
 		f.flow.logf(zerolog.InfoLevel, f.node, "unknown reply %X goes to the UNKNOWN terminal", id)
 	default:
-		f.flow.logf(zerolog.WarnLevel, f.node, "unknown reply %X is discarded, because the UNKNOWN terminal is not wired", id)
+		f.flow.logf(zerolog.WarnLevel, f.node, "reply %X is unknown, and the UNKNOWN terminal is not wired", id)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestTransactionalFanOut(t *testing.T) {
 		r.finished()
 	})
 	scenario(t, "only warns without requests", func(r *rig) {
-		r.flow("FO", "IN MQINPUT QNAME(F.IN); CTL AGGRCTL AGGRNAME(T) TIMEOUT(1); IN > CTL")
+		r.flow("FO", "IN MQINPUT QNAME(F.IN); CTL AGGRCTL AGGRNAME(T) TIMEOUT(1); T TRACE; IN > CTL > T")
 		r.start()
 		r.logged("sent no requests")
 		r.finished()

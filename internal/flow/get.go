@@ -66,6 +66,9 @@ func (g *getter) handle(w *worker, a assembly) error {
 		g.setAside(w, request)
 		return err
 	}
+	if !g.node.Yes("BROWSE") {
+		w.getter = g.node
+	}
 	if request.Warning != nil {
 		err = w.catch(g.node, "WARNING", a, request.Warning)
 	} else {

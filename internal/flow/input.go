@@ -24,8 +24,9 @@ type input struct {
 	order           *userOrder // nil unless ORDMODE(USERID)
 
 	threads, inFlight atomic.Int64
-	taken             atomic.Int64 // messages got and not backed out
+	finished          atomic.Int64 // messages processed and not backed out
 	postponed         atomic.Int64 // messages that were backed out for lack of space or memory, and whose threads are pausing
+	feedsFanIn        bool         // a poison message would hold up the timeouts of an AGGREPLY node
 	exclusive         bool         // the queue admits only one thread
 	stuck             atomic.Bool  // a thread is waiting to retry a poison message that has nowhere to go
 	failing           atomic.Int64 // threads that are waiting to retry a failed open or get
@@ -148,12 +149,14 @@ func (r *reader) next() (found bool, err error) {
 	if !ordered {
 		g.admit = r.admit
 	}
-	if found, err = r.get(g); !found {
+	found, err = r.worker.session.get(r.flow.running, r.queue, g)
+	if !found {
 		if ordered {
 			r.order.leave()
 		}
 		return false, err
 	}
+	r.worker.setBusy()
 	r.inFlight.Add(1)
 	defer r.inFlight.Add(-1)
 	if r.flow.graph.Instances > 0 && r.saturated() {
@@ -168,25 +171,6 @@ func (r *reader) next() (found bool, err error) {
 	}
 	r.process(g)
 	return true, nil
-}
-
-// get counts a message as taken before the queue's depth falls, so that noteBacklog cannot miss it.
-func (r *reader) get(g *getRequest) (found bool, err error) {
-	counted := false
-	g.taking = func() {
-		if !counted {
-			counted = true
-			r.worker.setBusy()
-			r.taken.Add(1)
-		}
-	}
-	found, err = r.worker.session.get(r.flow.running, r.queue, g)
-	if found {
-		g.taking() // a browse or a get from a shared queue has not called it
-	} else if counted {
-		r.taken.Add(-1)
-	}
-	return found, err
 }
 
 // admit runs inside the get. A size of 0 means that the message has gone, and the get goes back to waiting.
@@ -232,7 +216,12 @@ func (r *reader) process(g *getRequest) {
 			w.consumed(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
 		}
 		err = r.route(g, consumed)
-		w.accountEnd(either(r.node.Yes("BROWSE"), 0, 1))
+	}
+	if err == nil && !r.node.Yes("BROWSE") {
+		err = w.account(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
+	}
+	if err == nil {
+		err = w.accountAbandoned()
 	}
 	if err == nil && !(moreInGroup && groupUnit) {
 		err = w.commit()
@@ -247,7 +236,8 @@ func (r *reader) process(g *getRequest) {
 		if r.postponing {
 			r.postponed.Add(1)
 		}
-		r.taken.Add(-1)
+	} else {
+		r.finished.Add(1)
 	}
 	gaveWay := errors.Is(w.aborted(), waits.ErrDeadlock) || errors.Is(w.aborted(), errUndecided) || w.outage == errCongested
 	if _, rc := mqi.Reason(err); err != nil && (!w.backout(err) && !gaveWay || err == errStuck || rc == mqi.MQRC_BACKED_OUT) {

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 )
@@ -58,10 +59,10 @@ func (r *reader) parse(g *getRequest) (assembly, error) {
 	return newAssembly(root), cmp.Or(err, g.Warning)
 }
 
-// giveUp moves a message that has used up its retries.
+// giveUp moves a message that has used up its retries. On the input of a fan-in it must not wait, because timeouts would wait with it.
 func (r *reader) giveUp(g *getRequest) error {
 	source := r.worker.source
-	destination, err := r.worker.session.sideline(source, g.MD, g.Data)
+	destination, err := r.worker.session.sideline(source, aggr.Reply{MD: g.MD, Data: g.Data}, either(r.feedsFanIn, orLastResort, orWait))
 	if r.worker.accounted = true; err == nil {
 		r.flow.logf(zerolog.ErrorLevel, r.node, "BIP2649: message %X was backed out %d times and is moved from %s to %s",
 			g.MD.MsgID[:], g.MD.BackoutCount, source, destination)

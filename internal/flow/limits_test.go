@@ -74,7 +74,7 @@ func TestMemory(t *testing.T) {
 		for range 60 {
 			r.put("HELD", strings.Repeat("x", 60_000))
 		}
-		r.flow("F", simple, "N MQGET QNAME(HELD) WAITINT(0); OUT PASSTHRU; OUT > N")
+		r.flow("F", simple, "N MQGET QNAME(HELD) WAITINT(0); OUT TRACE TRDEST(NONE); OUT > N")
 		r.want("BO", r.start().body)
 		r.equal("messages left", r.depth("HELD"), 60)
 		r.mqsc("DISPLAY FLSTATUS(F)", "memory limit of 3 MiB")
@@ -116,7 +116,7 @@ func TestWaitsDoNotKeepMemoryForEver(t *testing.T) {
 			r.module("COMPUTE", "M", changeOneField)
 			r.mqsc("ALTER QLOCAL(F.IN) BOTHRESH(1)")
 			r.module("COMPUTE", "NAP", "LOOP SET Environment.s = SLEEP(300); END LOOP;")
-			r.flow("F", simple, "MAXTIME(5); OUT "+node)
+			r.flow("F", simple, "MAXTIME(5); OUT "+node, "END TRACE; OUT > END")
 			r.flow("G", simple, "IN MQINPUT QNAME(HELD) DOMAIN(XMLNSC)")
 			r.put("F.IN", order(200_000))
 			r.pass(20)
@@ -156,17 +156,18 @@ func TestWaitsDoNotKeepMemoryForEver(t *testing.T) {
 }
 
 func TestDiscardsAreCounted(t *testing.T) {
-	scenario(t, "unwired terminals", func(r *rig) {
+	scenario(t, "deliberate ends", func(r *rig) {
 		r.close()
 		r.changes = changelog.New(r.TempDir(), changelog.FileSize, time.Now, func(err error) { r.Error(err) })
 		defer r.changes.Close()
 		r.open()
-		r.flow("F", fanOut(5), "RIN MQINPUT QNAME(F.REPLY); AGG AGGREPLY AGGRNAME(T); RIN > AGG; END MQINPUT QNAME(HELD)")
+		r.flow("F", fanOut(5), "RIN MQINPUT QNAME(F.REPLY); AGG AGGREPLY AGGRNAME(T); END MQINPUT QNAME(HELD); T TRACE",
+			"RIN > AGG > T; AGG.TIMEOUT > T; AGG.UNKNOWN > T; END > T")
 		r.start()
 		r.reply("AB")
 		r.pass(6)
 		r.reply("C")
-		r.discarded(discard.FlowUnwired, 3)
+		r.discarded(discard.FlowNoOutput, 3)
 		r.start()
 		r.reply("A")
 		out, _ := r.tryWith("RESOLVE AGGR(*) AGGRNAME(T) ACTION(DISCARD)", mqsc.RunOptions{Notes: true})
@@ -176,7 +177,7 @@ func TestDiscardsAreCounted(t *testing.T) {
 		r.check(err)
 		r.equal("logged discards", logged.Entries[0].Messages, 1)
 		r.put("HELD", "x")
-		r.discarded(discard.FlowNoOutput, 1)
+		r.discarded(discard.FlowNoOutput, 4)
 	})
 	scenario(t, "without a transaction", func(r *rig) {
 		r.limitMemory(4 << 20)

@@ -1,6 +1,7 @@
 package flow_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
@@ -29,13 +30,15 @@ func TestFlowsDuringAMemoryAlarm(t *testing.T) {
 		r.finished()
 	})
 	scenario(t, "a timeout waits for a reply whose result is refused", func(r *rig) {
-		r.pair(8, 0)
+		// A result that is not much longer than a reply would be admitted in its place.
+		r.module("COMPUTE", "PAD", "SET OutputRoot.BLOB.BLOB = InputRoot.BLOB.BLOB || CAST(SPACE(100000) AS BLOB CCSID 1208);")
+		r.pair(8, 0, "PAD COMPUTE MODULE(PAD); OUTQ PASSTHRU; PUT MQOUTPUT QNAME(O.OUT); OUTQ > PAD > PUT")
 		r.put("O.OUT", "earlier")
 		r.replyDuringAlarm()
 		r.equal("outputs during the alarm", r.depth("O.*"), 1)
 		r.setLevel(alarm.Normal)
 		r.pass(200)
-		r.want("O.OUT", "earlier", "A=a B=b C=c")
+		r.want("O.OUT", "earlier", "A=a B=b C=c"+strings.Repeat(" ", 100000))
 		r.finished()
 	})
 	scenario(t, "a stop saves a message that is not under syncpoint", func(r *rig) {

@@ -95,6 +95,7 @@ func (a assembly) withException(err error) assembly {
 // propagate runs the paths behind an output terminal, depth first.
 func (w *worker) propagate(n *node, terminal string, a assembly) error {
 	if !n.wired(terminal) {
+		w.endPath(n, terminal)
 		return nil
 	}
 	roots, err := w.track(a)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -43,7 +44,7 @@ func (s *session) connect() (err error) {
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
 			Internal: s.internal, Essential: s.internal, SkipDamaged: true, Flow: true, WaitsFor: s.waitsFor,
-			Reserve: s.reserve, ReserveAbove: shortMessage, Taking: s.taking,
+			Reserve: s.reserve, ReserveAbove: shortMessage,
 		})
 	}
 	return err
@@ -55,12 +56,6 @@ func (s *session) reserve(size int) error {
 		g.refusal = g.admit(size)
 	}
 	return g.refusal
-}
-
-func (s *session) taking() {
-	if g := s.getting; g != nil && g.taking != nil {
-		g.taking()
-	}
 }
 
 func (s *session) open(q openQueue) (qmgr.Handle, error) {
@@ -94,7 +89,6 @@ type getRequest struct {
 	mover.Message
 	admit   func(size int) error // if set, waits for memory before a long message is read
 	refusal error                // from admit
-	taking  func()               // see qmgr.ConnectOptions
 }
 
 func newGet(options int32, msgID, correlID mqi.ID) *getRequest {
@@ -183,14 +177,16 @@ func (s *session) close() {
 	s.conn = nil
 }
 
-// sideline puts a poison message on the backout queue of its source queue, or else on the dead-letter queue.
-func (s *session) sideline(source string, md mqi.MD, data []byte) (destination string, err error) {
-	return s.sidelineReply(source, aggr.Reply{MD: md, Data: data})
-}
+// What becomes of a message that neither its backout queue nor the DEADQ takes. If the last resort refuses it too, sideline fails.
+var (
+	orWait       = mover.Policy{Stake: mover.CanWait}
+	orLastResort = mover.Policy{Stake: mover.BlocksQueue}
+)
 
-// sidelineReply is sideline for a message that may come from a storage queue. Its dead letter names its input queue, because
-// no flow would read a message that is retried to a storage queue.
-func (s *session) sidelineReply(source string, r aggr.Reply) (destination string, err error) {
+// sideline puts a message on the backout queue of its source queue, or else dead-letters it. The dead letter of a stored reply names
+// its input queue, because no flow would read a message that is retried to a storage queue. The destination is blank if the message
+// has been discarded, which needs a policy with a Drop.
+func (s *session) sideline(source string, r aggr.Reply, policy mover.Policy) (destination string, err error) {
 	md, data, origin := r.MD, r.Data, mover.Destination{Queue: cmp.Or(r.Source, source)}
 	if queue := s.engine.queueAttr(source, "BOQNAME"); queue != "" && queue != source {
 		if err = mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, md, data, mover.PutOptions{}); err == nil {
@@ -200,14 +196,30 @@ func (s *session) sidelineReply(source string, r aggr.Reply) (destination string
 			return "", err
 		}
 	}
-	deadq := s.engine.qm.QmgrDef().Get("DEADQ")
-	if deadq == source {
+	switch origin.Queue {
+	case s.engine.baseQueue(s.engine.qm.QmgrDef().Get("DEADQ")):
 		return "", errors.Join(err, errors.New("the message is already on the dead-letter queue"))
+	case qmgr.LastResortQueue:
+		policy = orWait
 	}
 	md.Report &^= mqi.MQRO_DISCARD_MSG // the message was delivered; only its processing failed
-	poison := mover.Undelivered{MD: md, Data: data, To: origin, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED}
-	if _, deadErr := mover.DeadLetter(s.conn, poison); deadErr != nil {
+	poison := mover.Undelivered{MD: md, Data: data, To: origin, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED, Policy: policy}
+	outcome, deadErr := mover.DeadLetter(s.conn, poison)
+	if policy.Drop == nil {
+		deadErr = cmp.Or(deadErr, outcome.Dropped)
+	}
+	if deadErr != nil {
 		return "", errors.Join(err, deadErr)
 	}
-	return deadq, nil
+	return outcome.Queue, nil
+}
+
+// keepOrDiscard is sideline for a message that would otherwise be lost. It leaves the reserved share of the last resort alone, because
+// a flow can have many such messages. If there is no room, it discards a nonpersistent message, and fails for a persistent one.
+func (s *session) keepOrDiscard(source string, r aggr.Reply, reason discard.Reason) (destination string, err error) {
+	policy := mover.Policy{Stake: mover.CannotWait}
+	if !r.Persistent() {
+		policy.Drop = &discard.Event{Reason: reason, Object: s.appl, Detail: "the flow has not sent a message"}
+	}
+	return s.sideline(source, r, policy)
 }

@@ -98,16 +98,17 @@ func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
 		err = w.catch(f.node, "CATCH", a, earlier)
 	} else {
 		f.logOutcome(outcome)
-		f.account(w, outcome)
 		err = f.propagate(w, outcome, a)
 		if !w.transactional {
 			err = w.catch(f.node, "CATCH", a, err)
 		}
 	}
+	if err == nil {
+		err = f.account(w, outcome)
+	}
 	if err != nil {
 		return err
 	}
-	w.accountEnd(len(outcome.Replies))
 	return w.commit()
 }
 
@@ -118,7 +119,7 @@ func (f *fanIn) logOutcome(o *aggr.Outcome) {
 	case f.node.wired("TIMEOUT"):
 		f.flow.logf(zerolog.InfoLevel, f.node, "aggregation %X timed out; missing replies: %q", o.ID[:], folderList(o.Missing))
 	default:
-		f.flow.logf(zerolog.WarnLevel, f.node, "aggregation %X timed out and is discarded, because the TIMEOUT terminal is not wired; missing replies: %q",
+		f.flow.logf(zerolog.WarnLevel, f.node, "aggregation %X timed out, and the TIMEOUT terminal is not wired; missing replies: %q",
 			o.ID[:], folderList(o.Missing))
 	}
 }
@@ -137,7 +138,7 @@ func (f *fanIn) isPoison(o *aggr.Outcome) bool {
 // If it cannot, it backs out and returns nil.
 func (f *fanIn) sideline(w *worker, consume event) *aggr.Outcome {
 	w.session.tx.OnReply = func(r *aggr.Reply) error {
-		_, err := w.session.sidelineReply(f.timeoutQueue(), f.withSource(*r))
+		_, err := w.session.sideline(f.timeoutQueue(), f.withSource(*r), orWait)
 		r.Data = nil
 		return err
 	}

@@ -19,7 +19,7 @@ func TestRestartStartsNoHalfDefinedFlow(t *testing.T) {
 	for _, asScript := range []bool{false, true} {
 		scenario(t, fmt.Sprint("as a script: ", asScript), func(r *rig) {
 			r.halfOpen()
-			r.mqsc("STOP FLOW(FI)")
+			r.mqsc("STOP FLOW(FI) IGNSTATE(YES)")
 			r.reply("C")
 			for count := 2; count <= whole; count++ {
 				ctx, finished := r.Context(), func() {}
@@ -46,7 +46,7 @@ func TestRestartStartsNoHalfDefinedFlow(t *testing.T) {
 		r.contains(r.deploy("ALTER FLOW(SINK) ADDINST(1)", false), "Deployed")
 		r.restart()
 		r.equal("failed", r.engine.FailedFlows(), "[SINK]")
-		r.mqsc("START FLOW(SINK)")
+		r.mqsc("DEFINE FNODE(T) FLOW(SINK) NTYPE(TRACE); DEFINE FWIRE(SINK) FROM(IN) TO(T); START FLOW(SINK)")
 		r.restart()
 		r.mqsc("DISPLAY FLSTATUS(SINK)", "RUNNING")
 	})
@@ -58,7 +58,7 @@ func TestRestartStartsAFlowOfSingleCommands(t *testing.T) {
 	const copies = sink + "; OUT MQOUTPUT QNAME(O.OUT); IN > OUT"
 	define := func(r *rig, items string) { r.mqsc(strings.TrimSuffix(flowScript("F", items), "START FLOW(F)\n")) }
 	for name, edit := range map[string]func(*rig){
-		"without output":             func(r *rig) { r.useDisk(); define(r, sink) },
+		"without output":             func(r *rig) { r.useDisk(); define(r, sink+"; T TRACE; IN > T") },
 		"with a spare node":          func(r *rig) { define(r, copies+"; SPARE PASSTHRU") },
 		"with fewer wires":           func(r *rig) { r.flow("F", copies, "P PASSTHRU; OUT > P"); define(r, copies) },
 		"a fan-in with a spare node": func(r *rig) { r.flow("F", fanIn(0)); define(r, fanIn(0)+"; SPARE PASSTHRU") },
@@ -67,7 +67,8 @@ func TestRestartStartsAFlowOfSingleCommands(t *testing.T) {
 			r.flow("F", fanIn(0))
 			define(r, fanIn(0))
 			r.restart()
-			r.mqsc("STOP FLOW(F); DELETE FNODE(UNKQ) FLOW(F)")
+			r.contains(r.deploy("STOP FLOW(F)", false), "Deployed")
+			r.mqsc("DELETE FNODE(UNKQ) FLOW(F)")
 		},
 	} {
 		scenario(t, name, func(r *rig) {

@@ -138,7 +138,7 @@ func (w *worker) keep(m unprotected, interrupted bool) bool {
 	case w.endedByStop() && w.survivesStop(m):
 		return w.keepOverStop(m)
 	case w.endedByStop() && w.awaited != nil:
-		return w.rescue(m) || w.requeue(m)
+		return w.moveAside(m, orWait) || w.requeue(m) || w.rescue(m)
 	case m.held && w.session.conn == nil: // STOP CONN
 		return w.heldGetIsUndone() || w.rescue(m)
 	}
@@ -157,7 +157,7 @@ func (w *worker) keepOverStop(m unprotected) bool {
 		w.endHeldGet((*qmgr.Conn).WithdrawDetached)
 		return true
 	}
-	return w.requeue(m)
+	return w.requeue(m) || w.rescue(m)
 }
 
 // requeue puts a message on its input queue again.
@@ -169,16 +169,18 @@ func (w *worker) requeue(m unprotected) bool {
 
 // sidelineOverStop fails if a stop would discard the message from the backout or dead-letter queue.
 func (m *unprotected) sidelineOverStop(s *session) (queue string, err error) {
-	queue, err = s.sideline(m.inputQueue(), m.MD, m.Data)
+	queue, err = s.sideline(m.inputQueue(), m.Reply, orWait)
 	if err == nil && !m.survivesOn(s.engine, queue) {
 		return "", fmt.Errorf("queue %s does not have NPMCLASS(HIGH)", queue)
 	}
 	return queue, err
 }
 
-// rescue moves a message to the backout or dead-letter queue.
-func (w *worker) rescue(m unprotected) bool {
-	return w.save(m, func(s *session) (string, error) { return s.sidelineReply(m.source, m.Reply) })
+// rescue moves a message that would otherwise be discarded to the backout or dead-letter queue, or to the last resort.
+func (w *worker) rescue(m unprotected) bool { return w.moveAside(m, orLastResort) }
+
+func (w *worker) moveAside(m unprotected, otherwise mover.Policy) bool {
+	return w.save(m, func(s *session) (string, error) { return s.sideline(m.source, m.Reply, otherwise) })
 }
 
 // save commits the put of a message on a connection of its own, even while the flow is being stopped.

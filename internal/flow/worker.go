@@ -51,6 +51,7 @@ type worker struct {
 
 // invocation is the state of a worker for one input message.
 type invocation struct {
+	pathEnds
 	transactional, persistent bool
 	source                    string        // input queue
 	traceContext              trace.Context // of the input
@@ -63,16 +64,16 @@ type invocation struct {
 	slept                     time.Duration
 	deadline                  time.Time // of MAXTIME
 	unprotected               []unprotected
-	request                   mqi.ID // of an HTTPINPUT node
-	extended                  bool   // an error path has been given a new deadline
-	outage                    error  // a queue could not be reached, for a reason that is not the message's fault
-	unrepeatable              bool   // a backout would not undo its work, or would not bring its input message back
-	putAgain                  bool   // a put to worker.gaveWayTo has succeeded
-	overLimit                 bool   // it has run out of time, memory or aggregation storage
-	accounted                 bool   // something was put or stored, or a discard was recorded
-	queueStayedFull           bool   // it has given up waiting for an output queue
-	hadEffect                 bool   // it has put or removed a message other than its input, or changed an aggregation
-	current                   *node  // the node being charged for the time since mark
+	abandoned                 []unprotected // see accountAbandoned
+	request                   mqi.ID        // of an HTTPINPUT node
+	extended                  bool          // an error path has been given a new deadline
+	outage                    error         // a queue could not be reached, for a reason that is not the message's fault
+	unrepeatable              bool          // a backout would not undo its work, or would not bring its input message back
+	putAgain                  bool          // a put to worker.gaveWayTo has succeeded
+	overLimit                 bool          // it has run out of time, memory or aggregation storage
+	queueStayedFull           bool          // it has given up waiting for an output queue
+	hadEffect                 bool          // it has put or removed a message other than its input, or changed an aggregation
+	current                   *node         // the node being charged for the time since mark
 	mark                      time.Time
 }
 

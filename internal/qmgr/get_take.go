@@ -265,9 +265,6 @@ func (g *getting) removals(refs []getRef, f *found) []getRef {
 
 // takeParts turns the claim on a message into a get, and returns the events that this causes.
 func (g *getting) takeParts(f *found) outcome {
-	if g.c.opt.Taking != nil && g.q.shared == nil {
-		g.c.opt.Taking()
-	}
 	now := g.c.m.opt.Clock.Now()
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()

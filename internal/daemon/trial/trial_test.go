@@ -21,7 +21,7 @@ import (
 
 const typo = "ALTER QLOCAL(TYPO) MAXDEPTH(9)\n"
 
-const flowInput = "DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(SYSTEM.DEFAULT.LOCAL.QUEUE)"
+const flowInput = "DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(SYSTEM.DEFAULT.LOCAL.QUEUE) BROWSE(YES)"
 
 func must(t testing.TB, err error) {
 	t.Helper()

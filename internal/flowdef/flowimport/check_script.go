@@ -157,4 +157,5 @@ func (s *scriptChecker) validate(f *scriptFlow) {
 	program := s.compiler.Link(files)
 	s.programs = append(s.programs, program)
 	s.problems.addFindings(f.Validate(graph.Options{FindModule: program.Find, Compat: true}), f.positions)
+	s.problems.addDeadEnds(&f.Graph, f.positions)
 }

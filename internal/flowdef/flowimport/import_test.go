@@ -142,6 +142,14 @@ func TestEveryPackagingGivesTheSameScript(t *testing.T) {
 	}
 }
 
+func TestFlowThatSendsNothingIsImportedWithAWarning(t *testing.T) {
+	inFolder(t, tree{"F.msgflow": flowXML(input)})
+	r, err := Import(".")
+	must(t, err)
+	wantAll(t, r.Problems, "warning: START FLOW will fail: node in: messages from IN would reach no node that sends them")
+	wantAll(t, r.Script(), "DEFINE FLOW('F')")
+}
+
 func TestBarOverridesApply(t *testing.T) {
 	overrides := "<Broker>"
 	for uri, value := range (tree{"F#in.queueName": "PROD.IN", "F#a.q": "PROD.A", "Outer#q": "PROD.B", "F#rate": "9",

@@ -52,7 +52,8 @@ func importMap(t testing.TB, text string) *Result {
 
 func importMapWith(t testing.TB, text, xmlSchema, jsonSchema string) *Result {
 	return importArchive(t, tree{
-		"F.msgflow": flowXML(input, node("MSLMapping", "m", `mappingExpression="msl://{a.b}#M"`), wire("in", "m")), "a/b/M.map": text, "order.xsd": xmlSchema,
+		"F.msgflow": flowXML(input, node("MSLMapping", "m", `mappingExpression="msl://{a.b}#M"`), wire("in", "m"),
+			node("MQOutput", "out", `queueName="OUT"`), wire("m", "out")), "a/b/M.map": text, "order.xsd": xmlSchema,
 		"types/line.xsd": `<x:schema xmlns:x="http://www.w3.org/2001/XMLSchema"><x:complexType name="Line">
 			<x:sequence><x:element name="price" type="x:decimal"/></x:sequence><x:attribute name="n" type="x:int"/></x:complexType></x:schema>`,
 		"bill.json": jsonSchema,

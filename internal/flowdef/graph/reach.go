@@ -72,6 +72,18 @@ func (g *Graph) SpareNodes() (names []string) {
 	return names
 }
 
+// CutOffNodes returns the spare nodes that send, or that lead to a node that does. They show that a wire is missing.
+func (g *Graph) CutOffNodes() []string {
+	sending := map[string]bool{}
+	for terminal, reach := range g.Reaches() {
+		sending[terminal.Node] = sending[terminal.Node] || reach == Sender
+	}
+	for _, n := range g.Nodes {
+		sending[n.Name] = sending[n.Name] || n.Sends()
+	}
+	return slices.DeleteFunc(g.SpareNodes(), func(name string) bool { return !sending[name] })
+}
+
 // HasDeadEnd reports whether an input reaches no sending node. A side path is enough, unless a spare node suggests a missing wire.
 // An AGGREPLY node counts as an input, because it ends stored aggregations by itself.
 func (g *Graph) HasDeadEnd() bool {

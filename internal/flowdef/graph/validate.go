@@ -96,7 +96,6 @@ func (g *Graph) Validate(o Options) Findings {
 	for _, w := range g.Wires {
 		t.checkWire(&found, w, o)
 	}
-	g.checkInputsAreWired(&found)
 	t.checkCycles(&found)
 	t.checkAggregation(&found)
 	return found
@@ -188,16 +187,28 @@ func (g *Graph) checkUnique(found *Findings, ntype, key string) {
 	}
 }
 
-func (g *Graph) checkInputsAreWired(found *Findings) {
-	wired := map[Terminal]bool{}
+// CheckDeadEnds has an error for each input whose messages cannot be sent. Such a flow can be defined, but not started.
+// A path to a TRACE or THROW node, or one that sends only errors, counts as deliberate unless a wire is evidently missing.
+// So does any path beside an input that sends, because it may serve that one, as by filling a cache.
+func (g *Graph) CheckDeadEnds() (found Findings) {
+	reaches, cutOff, wired := g.Reaches(), g.CutOffNodes(), map[string]bool{}
 	for _, w := range g.Wires {
-		wired[Terminal{w.From, w.FromTerm}] = true
+		wired[w.From] = wired[w.From] || w.FromTerm == "OUT"
+	}
+	reachOf := func(n Node) Reach { return reaches[Terminal{n.Name, "OUT"}] }
+	someInputSends := slices.ContainsFunc(g.Nodes, func(n Node) bool { return n.IsInput() && reachOf(n) == Sender })
+	advice := "add the missing wire, or end the path at a TRACE node to discard them"
+	if len(cutOff) > 0 {
+		advice = fmt.Sprintf("no wire leads to %.500s", strings.Join(cutOff, ", "))
+		found.Infof("", "%s, so unwired FILTER and TRACE terminals do not discard messages", advice)
 	}
 	for _, n := range g.Nodes {
-		if n.Type == "MQINPUT" && !wired[Terminal{n.Name, "OUT"}] {
-			found.Infof(n.Name, "the OUT terminal is not wired, so every message got from %s is discarded", n.Get("QNAME"))
+		deliberate := len(cutOff) == 0 && (reachOf(n) == SidePath || wired[n.Name] && someInputSends)
+		if n.Type == "MQINPUT" && !n.Yes("BROWSE") && reachOf(n) != Sender && !deliberate {
+			found.Errorf(n.Name, "messages from %s would reach no node that sends them; %s", n.Get("QNAME"), advice)
 		}
 	}
+	return found
 }
 
 func (t *topology) checkWire(found *Findings, w Wire, o Options) {

@@ -1,6 +1,8 @@
 package index
 
 import (
+	"iter"
+
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -71,6 +73,19 @@ func (x *Index) Each(fn func(slot uint32, e Entry) bool) {
 				return
 			}
 			s = next
+		}
+	}
+}
+
+// Before yields the messages with a number below seq, except for uncommitted puts and damaged messages.
+func (x *Index) Before(seq store.Seq) iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		for p := range x.lists {
+			for s := x.lists[p].head; s != 0 && x.slab.at(s).Seq < seq; s = x.slab.at(s).next {
+				if e := x.slab.at(s); e.flags&(fUncommitted|fDamaged) == 0 && !yield(e) {
+					return
+				}
+			}
 		}
 	}
 }

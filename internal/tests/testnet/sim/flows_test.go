@@ -170,6 +170,8 @@ func (w *world) fanIn(module string, additionalThreads int) (s script) {
 	s.add("DEFINE FLOW(FANIN) ESQL(RESULT) ADDINST(%d) REPLACE", additionalThreads)
 	s.chain("FANIN", "", "IN MQINPUT QNAME(REPLY)", "COLLECT AGGREPLY AGGRNAME(G)", "RESULT COMPUTE MODULE('"+module+"')",
 		"OUT MQOUTPUT QNAME(DONE) "+w.shape.persist("YES"))
+	s.chain("FANIN", "", "LATE TRACE TRDEST(NONE)") // discards late replies
+	s.add("DEFINE FWIRE(FANIN) FROM(COLLECT) FTERM(UNKNOWN) TO(LATE)")
 	s.add("DEFINE FWIRE(FANIN) FROM(COLLECT) FTERM(TIMEOUT) TO(RESULT)")
 	s.add("START FLOW(FANIN)")
 	return s
