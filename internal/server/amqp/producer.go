@@ -29,6 +29,7 @@ type producer struct {
 	address string // for the log
 	node    node
 	relay   bool // each message has its own address
+	guessed bool // the node is a topic only because no queue has its name
 	ended   bool
 
 	coordinator    bool   // its messages declare and discharge transactions
@@ -77,6 +78,12 @@ func (s *session) attachProducer(a, reply *codec.Attach) (link, error) {
 		target.Address = p.temporaryTopic
 	case !p.relay:
 		err = c.openNode(c.mq, target, kind, mqi.MQOO_OUTPUT, &p.node, func() (err error) {
+			p.guessed = kind == queueOrTopic
+			if p.guessed {
+				if err := c.refuseMisspelled(target.Address, true); err != nil {
+					return err
+				}
+			}
 			if err = c.checkTemporaryTopic(target.Address, false); err == nil {
 				p.node.handle, err = c.mq.Open(c.Ctx, c.topicDescriptor(target.Address), mqi.MQOO_OUTPUT)
 			}

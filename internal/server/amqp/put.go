@@ -10,8 +10,15 @@ import (
 // put puts a message to the link's node, or to its own address.
 func (p *producer) put(m *incoming, syncpoint int32) error {
 	c := p.s.c
+	durable := m.md.Persistence == mqi.MQPER_PERSISTENT
+	publishOptions := func(guessed bool) int32 {
+		if guessed && durable && m.due == 0 {
+			return syncpoint | mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED
+		}
+		return syncpoint
+	}
 	if p.node.handle != 0 {
-		return c.putTo(p.node.handle, nil, !p.node.queue, m, syncpoint)
+		return p.putTo(p.node.handle, nil, !p.node.queue, m, publishOptions(p.guessed))
 	}
 	to, kind := m.to, m.toKind
 	if p.temporaryTopic != "" {
@@ -20,19 +27,24 @@ func (p *producer) put(m *incoming, syncpoint int32) error {
 	if to == "" {
 		return codec.Errorf(codec.InvalidField, "a message on a link without an address needs the property 'to'")
 	}
-	asQueue := func(od *mqi.OD) error { return c.putTo(0, od, c.e.isTopicAlias(od), m, syncpoint) }
+	asQueue := func(od *mqi.OD) error { return p.putTo(0, od, c.e.isTopicAlias(od), m, syncpoint) }
 	return c.e.resolve(c.mq, to, kind, asQueue, func() error {
 		if err := c.checkTemporaryTopic(to, false); err != nil {
 			return err
 		}
-		return c.putTo(0, c.topicDescriptor(to), true, m, syncpoint)
+		if kind == queueOrTopic {
+			if err := c.refuseMisspelled(to, durable); err != nil {
+				return err
+			}
+		}
+		return p.putTo(0, c.topicDescriptor(to), true, m, publishOptions(kind == queueOrTopic))
 	})
 }
 
 // putTo puts a message to a handle, or to od if that is not nil.
-func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming, syncpoint int32) (err error) {
-	pmo, properties := mqi.DefaultPMO(), m.properties
-	pmo.Options = syncpoint | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_SYNC_RESPONSE
+func (p *producer) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming, options int32) (err error) {
+	c, pmo, properties := p.s.c, mqi.DefaultPMO(), m.properties
+	pmo.Options = options | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_SYNC_RESPONSE
 	if publishes {
 		properties = append(properties, mqi.Property{Name: originProperty, Value: mqi.PropString(c.origin)})
 	}
@@ -61,11 +73,16 @@ func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming
 	md := m.md
 	switch {
 	case m.due != 0:
-		return failure(c.mq.PutAt(handle, &md, &pmo, m.body, m.due))
+		err = c.mq.PutAt(handle, &md, &pmo, m.body, m.due)
 	case od != nil:
-		return failure(c.mq.Put1(c.Ctx, od, &md, &pmo, m.body))
+		err = c.mq.Put1(c.Ctx, od, &md, &pmo, m.body)
+	default:
+		err = c.mq.Put(c.Ctx, handle, &md, &pmo, m.body)
 	}
-	return failure(c.mq.Put(c.Ctx, handle, &md, &pmo, m.body))
+	if err != nil {
+		p.warnIfUnheard(err)
+	}
+	return failure(err)
 }
 
 func (e *Engine) isLocal(od *mqi.OD) bool {
