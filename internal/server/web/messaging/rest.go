@@ -79,17 +79,17 @@ func textType(r *http.Request) error {
 func descriptorOf(r *http.Request) (*mqi.MD, error) {
 	md := mqi.DefaultMD()
 	md.Format, md.CodedCharSetID = formatString, 1208
-	md.Persistence = mqi.MQPER_NOT_PERSISTENT // the vendor's default for these paths
 	err := checkDescriptorHeaders(r)
 	if err != nil {
 		return nil, err
 	}
 	h := r.Header
 	switch v := h.Get(hdrPersistence); v {
-	case "", "nonPersistent":
+	case "nonPersistent":
+		md.Persistence = mqi.MQPER_NOT_PERSISTENT
 	case "persistent":
 		md.Persistence = mqi.MQPER_PERSISTENT
-	case "asDestination":
+	case "", "asDestination": // IBM's default is nonPersistent, which loses the messages of a DEFPSIST(YES) queue at a restart
 		md.Persistence = mqi.MQPER_PERSISTENCE_AS_Q_DEF
 	default:
 		return nil, exchange.Refuse("MQWB9104E", "%s: %s: use persistent, nonPersistent or asDestination", hdrPersistence, exchange.Clip(v))
