@@ -35,7 +35,8 @@ func (c *Client) Get(ctx context.Context, r GetRequest, receive Receiver) (int, 
 	if r.WaitMillis != 0 {
 		query.Set("wait", fmt.Sprint(r.WaitMillis))
 	}
-	return c.receive(ctx, post(GetPath, query, nil), r.Count, !r.Browse, receive)
+	n, _, err := c.receive(ctx, post(GetPath, query, nil), r.Count, !r.Browse, receive)
+	return n, err
 }
 
 // SubscribeRequest describes a subscription.
@@ -52,7 +53,8 @@ func (c *Client) Subscribe(ctx context.Context, r SubscribeRequest, receive Rece
 	if r.WaitMillis != nil {
 		query.Set("wait", fmt.Sprint(*r.WaitMillis))
 	}
-	return c.receive(ctx, post(SubscribePath, query, nil), r.Count, true, receive)
+	n, _, err := c.receive(ctx, post(SubscribePath, query, nil), r.Count, true, receive)
+	return n, err
 }
 
 // followedBy appends a pipe to the start of a body, which may be nil. Closing the result closes the pipe, so its writer never blocks.
@@ -67,7 +69,8 @@ func followedBy(start io.Reader, pipe *io.PipeReader) io.ReadCloser {
 }
 
 // receive reads a stream of messages. With remove it acknowledges those that were received, and only they leave the queue.
-func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, remove bool, receive Receiver) (int, error) {
+// It returns their number and the closed stream, if that began.
+func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, remove bool, receive Receiver) (int, *Lines, error) {
 	if count > 0 {
 		r.Query.Set("count", strconv.Itoa(count))
 	}
@@ -83,7 +86,7 @@ func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, re
 	}
 	lines, err := c.openLines(ctx, r)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	received, acknowledged := 0, 0
 	acknowledge := func() {
@@ -108,5 +111,5 @@ func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, re
 		}
 		return nil
 	})
-	return received, err
+	return received, lines, err
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 )
@@ -16,15 +17,17 @@ type Lines struct {
 	// Idle is called before Each waits for more. It may be nil.
 	Idle func() error
 
-	body io.ReadCloser
+	header http.Header
+	body   io.ReadCloser
+	last   []byte // set by Each
 }
 
 func (c *Client) openLines(ctx context.Context, r adminsock.Request) (*Lines, error) {
-	body, err := c.open(ctx, r)
+	resp, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &Lines{body: body}, nil
+	return &Lines{header: resp.Header, body: resp.Body}, nil
 }
 
 // Each calls visit for every line but the last, and then closes the reply.
@@ -45,6 +48,7 @@ func (l *Lines) Each(visit func(line []byte) error) error {
 			return &Failure{Err: err}
 		}
 		if isLast, err := parseLastLine(line); isLast {
+			l.last = line
 			return err
 		}
 		if err := visit(line[:len(line)-1]); err != nil {

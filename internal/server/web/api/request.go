@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/url"
 )
@@ -15,13 +16,30 @@ type Request struct {
 	WaitMillis      int64
 }
 
-// Request puts a request and receives its reply. It returns 0 if none came in time, and otherwise 1.
-func (c *Client) Request(ctx context.Context, r Request, body []byte, receive Receiver) (int, error) {
+// ReplyQueueHeader names the permanent dynamic queue that was created for a reply.
+const ReplyQueueHeader = "Qmgrd-Reply-Queue"
+
+// Request puts a request and receives its reply. replies is 0 if none came in time, and otherwise 1.
+// kept names a permanent dynamic queue that stays, because it has a message that was not received.
+func (c *Client) Request(ctx context.Context, r Request, body []byte, receive Receiver) (replies int, kept string, err error) {
 	query := url.Values{"queue": {r.Queue}, "properties": {yesNo(r.ReplyProperties)}, "wait": {fmt.Sprint(r.WaitMillis)}}
 	var frame bytes.Buffer
 	_ = WriteFrame(&frame, body) // a buffer does not fail
 	request := post(RequestPath, r.addTo(query), &frame)
 	request.IfBroken = "the request may have been put"
-	request.Close = true // or a release without this route would wait for the acknowledgement
-	return c.receive(ctx, request, 0, true, receive)
+	refused := false
+	replies, lines, err := c.receive(ctx, request, 0, true, func(line []byte, m *Message) error {
+		err := receive(line, m)
+		refused = err != nil
+		return err
+	})
+	if refused {
+		return replies, lines.header.Get(ReplyQueueHeader), err
+	}
+	if err != nil {
+		return replies, "", err
+	}
+	var last struct{ Kept string }
+	err = json.Unmarshal(lines.last, &last)
+	return replies, last.Kept, err
 }

@@ -56,10 +56,14 @@ func (s *Stream) FlushError() error { return s.rc.Flush() }
 type lastLine struct {
 	End   *int     `json:"end,omitempty"`
 	Error *Problem `json:"error,omitempty"`
+	Kept  string   `json:"kept,omitempty"`
 }
 
 // Lines writes JSON lines to a stream.
 type Lines struct {
+	// Kept names, in the last line, a reply queue that was not deleted.
+	Kept string
+
 	s *Stream
 	w *bufio.Writer
 	e *json.Encoder
@@ -95,7 +99,7 @@ func (l *Lines) Flush() error {
 
 // End writes the last line. A reader that is gone needs none.
 func (l *Lines) End(n int, err error) error {
-	last := lastLine{End: &n}
+	last := lastLine{End: &n, Kept: l.Kept}
 	if err != nil {
 		last = lastLine{Error: ProblemOf(err)}
 	}

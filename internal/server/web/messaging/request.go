@@ -8,10 +8,13 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// postRequest puts one frame as postPut does, and then sends its reply as postGet does. A dynamic reply queue ends with the HTTP request.
+// postRequest puts one frame as postPut does, and then sends its reply as postGet does. A dynamic reply queue ends with the HTTP request,
+// unless it is permanent and still has a message.
 func (s *Service) postRequest(w http.ResponseWriter, r *http.Request) error {
 	duplex(w)
 	q := r.URL.Query()
@@ -40,8 +43,14 @@ func (s *Service) postRequest(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer g.x.close()
-	defer g.x.deleteCreated(r.Context())
+	defer s.deleteCreated(r.Context(), g.x)
 	md.ReplyToQ = g.x.opened
+	if g.x.created() && md.Persistence == mqi.MQPER_PERSISTENCE_AS_Q_DEF { // the reply inherits it, and a temporary queue could refuse that
+		md.Persistence = mqi.MQPER_NOT_PERSISTENT
+	}
+	if g.x.created() && s.isPermanent(g.x.opened) {
+		w.Header().Set(api.ReplyQueueHeader, g.x.opened)
+	}
 	if err := s.putRequest(r, requests, md); err != nil {
 		return err
 	}
@@ -60,7 +69,9 @@ func (s *Service) postRequest(w http.ResponseWriter, r *http.Request) error {
 	if err := g.commit(); err != nil {
 		return g.out.End(g.n, g.failed(err))
 	}
-	g.x.deleteCreated(r.Context()) // before the last line, so that the queue has gone when the command ends
+	if !s.deleteCreated(r.Context(), g.x) { // before the last line, so that the queue has gone when the command ends
+		g.out.Kept = g.x.opened
+	}
 	return g.close()
 }
 
@@ -93,12 +104,24 @@ func (s *Service) putRequest(r *http.Request, x *session, md *mqi.MD) error {
 // created reports whether the session has opened a model queue.
 func (x *session) created() bool { return x.opened != x.queue }
 
-// deleteCreated deletes a dynamic queue, even a permanent one. After the first call it does nothing.
-func (x *session) deleteCreated(ctx context.Context) {
-	if x.created() {
-		ctx = context.WithoutCancel(ctx)
-		_ = x.c.Backout(ctx)                           // a reply that was not acknowledged would keep the queue
-		_ = x.c.Close(ctx, x.h, mqi.MQCO_DELETE_PURGE) // a temporary one ends with the connection anyway
-		x.queue = x.opened
+func (s *Service) isPermanent(queue string) bool {
+	o := s.opt.Manager.Lookup(objdef.ClassQueue, queue)
+	return o != nil && o.Def().Get("DEFTYPE") != "TEMPDYN"
+}
+
+// deleteCreated deletes a dynamic queue. It reports false if that is permanent and stays, because it has a message.
+// After the first call it does nothing.
+func (s *Service) deleteCreated(ctx context.Context, x *session) bool {
+	if !x.created() {
+		return true
 	}
+	x.queue = x.opened
+	ctx = context.WithoutCancel(ctx)
+	_ = x.c.Backout(ctx)                        // it fails only if the connection has ended, which also backs out
+	err := x.c.Close(ctx, x.h, mqi.MQCO_DELETE) // a temporary queue ends with the connection anyway
+	if !exchange.IsReason(err, mqi.MQRC_Q_NOT_EMPTY) || !s.isPermanent(x.opened) {
+		return true
+	}
+	s.opt.Log.Warn().Str("queue", x.opened).Msgf("qmgrd request left the reply queue %s, because it has an unread message", x.opened)
+	return false
 }
