@@ -10,6 +10,8 @@ import (
 	"slices"
 	_ "time/tzdata" // the container image has no zone files
 
+	"github.com/spf13/cobra"
+
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/systemd"
 )
@@ -34,6 +36,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	root := newRoot(e)
 	nameArgs(root)
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return cli.RefuseRepeats(c, args[1:]) }
 	root.SetArgs(args[1:])
 	return e.Report("qmgrd", root.ExecuteContext(ctx))
 }

@@ -67,10 +67,13 @@ func refusedLogin(err error) error {
 	return err
 }
 
+// maxWholeScript is the length of the longest script that the queue manager reads before it replies.
+const maxWholeScript = 64 << 10
+
 // sendWhole gives a request a body of known length, after which the server keeps the connection open.
 func sendWhole(request *adminsock.Request) error {
 	text, err := io.ReadAll(request.Body) // through the guard of -w
-	request.Body = strings.NewReader(string(text))
+	request.Body, request.Close = strings.NewReader(string(text)), len(text) > maxWholeScript
 	if onlyDisplays(string(text)) {
 		request.IfBroken = adminsock.Unchanged
 	}

@@ -67,8 +67,10 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	guard := newGuard(d.indirect(query, wait), func() { cancel(errNoReply) })
 	defer guard.stop()
 
+	sent := countSent(in)
+	defer sent.Close()
 	request := adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr), Query: query,
-		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(in)),
+		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(sent)),
 		IfBroken: "commands without a reply may have run"}
 	if _, whole := in.(*strings.Reader); whole && d.context != "" {
 		if err := sendWhole(&request); err != nil {
@@ -90,7 +92,7 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	if !ok {
 		return res, fmt.Errorf("queue manager %s closed the connection before the script finished", d.qmgr)
 	}
-	return res, nil
+	return res, sent.confirm(ctx, res.Commands)
 }
 
 // fetch decodes the JSON reply to a request into result.

@@ -23,7 +23,7 @@ type flags struct {
 	gateway  string        // -m
 	client   bool          // -c
 	user     string        // -u
-	file     string        // -f
+	files    []string      // -f
 	commands []string      // --command
 	ccdt     bool          // -n
 	prompt   string        // -p
@@ -33,9 +33,11 @@ type flags struct {
 	help     bool
 	version  bool
 	qmgr     string
+
+	values map[string]string // of the flags that take only one
 }
 
-const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
+const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file]... [-p prompt] [--json]
                [--table] [--sort attribute] [--filter condition] [--hide-system]
                [--command text] [--data dir] [queue manager]
 
@@ -53,7 +55,7 @@ Options:
   -m local    with -w, send the commands through this local queue manager
   -u user     user ID; the password is prompted for, or read from the first line of input.
               Both are checked according to CHCKLOCL of the CONNAUTH object
-  -f file     read commands from a file
+  -f file     read commands from a file; may be repeated
   --command text      run this MQSC instead of standard input; may be repeated
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
@@ -83,7 +85,7 @@ Exit codes:
 
 // parseFlags reads the arguments.
 func parseFlags(args []string) (*flags, error) {
-	f := &flags{}
+	f := &flags{values: map[string]string{}}
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -149,7 +151,7 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 			return rest, f.view.addFilter(val)
 		}
 		f.view.setSort(val)
-		return rest, nil
+		return rest, f.once("--sort", val)
 	case "data":
 		if !has {
 			if len(rest) == 0 {
@@ -158,7 +160,7 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 			val, rest = rest[0], rest[1:]
 		}
 		f.data = val
-		return rest, nil
+		return rest, f.once("--data", val)
 	default:
 		return nil, fmt.Errorf("unknown flag --%s", name)
 	}
@@ -214,22 +216,32 @@ func (f *flags) set(c byte, val string) error {
 	case 'u':
 		f.user = val
 	case 'f':
-		f.file = val
+		f.files = append(f.files, val)
+		return nil
 	case 'p':
 		f.prompt = val
 	}
+	return f.once("-"+string(c), val)
+}
+
+// once refuses a second, different value of a flag.
+func (f *flags) once(flag, val string) error {
+	if old, given := f.values[flag]; given && old != val {
+		return fmt.Errorf("flag %s is repeated with a different value; give it once", flag)
+	}
+	f.values[flag] = val
 	return nil
 }
 
 // readsInput reports whether the commands come from standard input.
-func (f *flags) readsInput() bool { return f.file == "" && len(f.commands) == 0 }
+func (f *flags) readsInput() bool { return len(f.files) == 0 && len(f.commands) == 0 }
 
 // check refuses flags that do not go together. With -v, -w and -x are ignored.
 func (f *flags) check() error {
 	if f.view.on && (f.json || f.verify) {
 		return errors.New("tables cannot be combined with --json or -v")
 	}
-	if f.file != "" && len(f.commands) > 0 {
+	if len(f.files) > 0 && len(f.commands) > 0 {
 		return errors.New("-f and --command are mutually exclusive")
 	}
 	if f.help || f.verify {

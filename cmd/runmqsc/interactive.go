@@ -119,7 +119,7 @@ func (s *session) typed(ctx context.Context, tt lineReader, lines []string, tota
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	var script strings.Builder
-	if _, err := io.Copy(&script, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n"))); err != nil {
+	if _, err := io.Copy(&script, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n"), "")); err != nil {
 		fmt.Fprintf(s.err, "runmqsc: %v\n", err)
 		return total.Add(mqsc.Result{Commands: 1, Failed: 1})
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
-	"github.com/qmgrd/qmgrd/internal/base/ctxio"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -49,7 +48,7 @@ type session struct {
 	door   scriptDoor
 	openTT func(context.Context, *session) (lineReader, bool) // nil: never a terminal
 
-	commands io.Reader // from the flags; standard input then has only the password
+	files []*os.File // of -f; standard input then has only the password
 
 	lastDisplay string // the command that \watch repeats
 	lastInput   string // what \e opens
@@ -83,15 +82,9 @@ func (s *session) run(ctx context.Context) int {
 	if what := s.notBuilt(); what != "" {
 		return s.refuse(what)
 	}
-	if s.f.file != "" {
-		file, err := os.Open(s.f.file)
-		if err != nil {
-			return s.refuse(err.Error())
-		}
-		defer file.Close()
-		s.commands = file
-	} else if len(s.f.commands) > 0 {
-		s.commands = strings.NewReader(strings.Join(s.f.commands, "\n") + "\n")
+	defer s.closeFiles()
+	if err := s.openFiles(); err != nil {
+		return s.refuse(err.Error())
 	}
 	if s.f.verify {
 		return s.verify(ctx)
@@ -123,14 +116,6 @@ func (s *session) run(ctx context.Context) int {
 		return s.interactive(ctx, tt)
 	}
 	return s.piped(ctx)
-}
-
-// input returns the commands of a run that is not interactive.
-func (s *session) input(ctx context.Context) io.Reader {
-	if s.commands != nil {
-		return ctxio.NewReader(ctx, s.commands)
-	}
-	return ctxio.NewReader(ctx, s.in)
 }
 
 // open chooses the door.
@@ -267,6 +252,9 @@ func (s *session) exists() bool {
 
 // verify checks a script here.
 func (s *session) verify(ctx context.Context) int {
+	if s.namesOnlyAFile() {
+		return s.refuse(fmt.Sprintf("%s is a file, not a queue manager; to verify it, use runmqsc -v -f %[1]s", s.f.qmgr))
+	}
 	second := "Starting MQSC verification."
 	if s.f.qmgr != "" {
 		second = "Starting MQSC for queue manager " + s.f.qmgr + "."
@@ -279,21 +267,41 @@ func (s *session) verify(ctx context.Context) int {
 			return s.interactive(ctx, tt)
 		}
 	}
-	res, err := mqsc.Run(ctx, s.input(ctx), s.out, nil, mqsc.RunOptions{Echo: !s.f.noEcho, Verify: true, Summary: true,
-		QMgr: s.f.qmgr, JSON: s.f.json, PlainIDs: plainIDs()})
+	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
+		return verifier{s.f.qmgr}.script(ctx, in.text, s.out, o, 0)
+	})
 	if err != nil {
 		return s.refuse(err.Error())
 	}
 	return res.ExitCode()
 }
 
+// namesOnlyAFile reports whether the argument is the name of a file, and of no queue manager or context.
+func (s *session) namesOnlyAFile() bool {
+	info, err := os.Stat(s.f.qmgr)
+	if err != nil || info.IsDir() {
+		return false
+	}
+	if contexts.Selects(s.f.qmgr) {
+		_, err := contexts.Load(s.f.qmgr)
+		return err != nil
+	}
+	dir, err := paths.DataDir(s.f.data)
+	if err != nil || paths.ValidName(s.f.qmgr) != nil {
+		return true
+	}
+	info, err = os.Stat(paths.Dir(paths.Locate(dir, s.f.qmgr), s.f.qmgr))
+	return err != nil || !info.IsDir()
+}
+
 // plainIDs reports the environment of a script that knows message ids without severity letters, as they were before 9.1.
 func plainIDs() bool { return os.Getenv("AMQ_DIAGNOSTIC_MSG_SEVERITY") == "0" }
 
-// piped sends the whole input as one script.
+// piped sends each input as one script.
 func (s *session) piped(ctx context.Context) int {
-	res, err := s.script(ctx, s.withSources(mqsc.UntilEnd(s.input(ctx))), mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true,
-		JSON: s.f.json, PlainIDs: plainIDs()})
+	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
+		return s.script(ctx, s.withSources(mqsc.UntilEnd(in.text), in.file), o)
+	})
 	if err != nil {
 		return s.broken(err)
 	}

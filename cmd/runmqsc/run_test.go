@@ -159,7 +159,7 @@ One valid MQSC command could not be processed.
 	if code != 10 || errOut != "" {
 		t.Errorf("exit %d, standard error %q", code, errOut)
 	}
-	if path != "/ibmmq/rest/v3/admin/action/qmgr/"+url.PathEscape("A.B/C")+"/mqsc" || query != "" {
+	if path != "/ibmmq/rest/v3/admin/action/qmgr/"+url.PathEscape("A.B/C")+"/mqsc" || query != "summary=no" {
 		t.Errorf("request %s?%s", path, query)
 	}
 }
@@ -335,7 +335,8 @@ func TestJSON(t *testing.T) {
 
 func TestFlags(t *testing.T) {
 	f, err := parseFlags([]string{"-e", "QM1", "-w", "30", "-m", "QM1", "-uadmin", "--data=/d", "-p", "x "})
-	want := &flags{noEcho: true, qmgr: "QM1", wait: 30 * time.Second, gateway: "QM1", user: "admin", data: "/d", prompt: "x "}
+	want := &flags{noEcho: true, qmgr: "QM1", wait: 30 * time.Second, gateway: "QM1", user: "admin", data: "/d", prompt: "x ",
+		values: map[string]string{"--data": "/d", "-m": "QM1", "-p": "x ", "-u": "admin", "-w": "30"}}
 	if err != nil || !cmp.Equal(f, want, cmp.AllowUnexported(flags{}, view{}, filter{})) {
 		t.Errorf("%v %+v", err, f)
 	}

@@ -67,7 +67,8 @@ type Request struct {
 	Query       url.Values
 	ContentType string
 	Body        io.Reader
-	// Close ends the connection with the response. A server that refuses the request then replies without waiting for the end of Body.
+	// Close ends the connection with the response. Set it if the reply may begin before the end of a Body of known length;
+	// a Body of unknown length implies it. See streamed.
 	Close bool
 	// IfBroken says what became of a request other than GET whose link to an HTTPS port broke. By default, a change may have been made.
 	IfBroken string

@@ -76,5 +76,6 @@ func streamed(req *http.Request) *http.Request {
 	}}))
 	req.Body = body
 	req.ContentLength = -1 // send the header before the first byte is there
+	req.Close = true       // or a gateway written in Go discards the rest of the body once the reply begins
 	return req
 }

@@ -27,7 +27,7 @@ type Program struct {
 type Flag struct {
 	Name     string // with its dash
 	HasValue bool
-	Repeats  bool   // every value is used or checked. Otherwise the last applies, with a warning
+	Repeats  bool   // every value is used or checked. Otherwise a second, different value is refused
 	Ignored  bool   // accepted for the sake of scripts, with a warning
 	Quiet    bool   // suppresses informational messages
 	Refused  string // why the flag is refused, if it is
@@ -162,7 +162,7 @@ func (prog *Program) Parse(e *Env, args []string) (*Parsed, error) {
 		case f.Quiet:
 			e.Stdout, notices = io.Discard, io.Discard
 		case given && old != value && !f.Repeats:
-			ignored = append(ignored, f.Name+" "+old)
+			return nil, RepeatedFlag(f.Name)
 		}
 		p.Flags[f.Name] = value
 		p.All[f.Name] = append(p.All[f.Name], value)

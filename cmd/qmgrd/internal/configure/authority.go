@@ -358,23 +358,25 @@ func DspmqautCommand(e *cli.Env) *cobra.Command {
 
 // ownAut takes --data out of the arguments and gives qmgrd's exit codes.
 func ownAut(e *cli.Env, c *cobra.Command, args []string, program *cli.Program, run func(*cli.Env, *cli.Parsed, locator) error) error {
-	data := ""
-	var rest []string
+	var dirs, rest []string
 	for i := 0; i < len(args); i++ {
 		v, joined := strings.CutPrefix(args[i], "--data=")
 		switch {
 		case joined:
-			data = v
+			dirs = append(dirs, v)
 		case args[i] == "--data" && i+1 < len(args):
 			i++
-			data = args[i]
+			dirs = append(dirs, args[i])
 		case args[i] == "--help" || args[i] == "-h":
 			return c.Help()
 		default:
 			rest = append(rest, args[i])
 		}
 	}
-	if data != "" {
+	if len(slices.Compact(slices.Clone(dirs))) > 1 {
+		return cli.RepeatedFlag("--data")
+	}
+	for _, data := range dirs {
 		if err := c.Root().PersistentFlags().Set("data", data); err != nil {
 			return err
 		}
@@ -384,6 +386,9 @@ func ownAut(e *cli.Env, c *cobra.Command, args []string, program *cli.Program, r
 		return cli.WithCode(cli.ExitNothing, err)
 	}
 	err = run(e, p, func(p *cli.Parsed) (string, string, error) {
+		if len(p.Args) > 1 {
+			return "", "", fmt.Errorf("unexpected argument %q", p.Args[0])
+		}
 		dir, err := cli.DataDir(c)
 		if err != nil || len(p.Args) == 1 {
 			return dir, strings.Join(p.Args, ""), err

@@ -105,9 +105,7 @@ func isOneOf(word, list string) bool { return slices.Contains(strings.Fields(lis
 func (f form) flags() (flags []cli.Flag) {
 	ignored := commonIgnored + " " + f.ignored
 	for _, name := range strings.Fields(strings.Join([]string{commonFlags, f.required, f.optional, ignored}, " ")) {
-		// A repeated password is not reported, because the warning would print it.
-		flags = append(flags, cli.Flag{Name: name, HasValue: !isOneOf(name, switches), Ignored: isOneOf(name, ignored),
-			Repeats: strings.HasSuffix(name, "pw")})
+		flags = append(flags, cli.Flag{Name: name, HasValue: !isOneOf(name, switches), Ignored: isOneOf(name, ignored)})
 	}
 	return flags
 }

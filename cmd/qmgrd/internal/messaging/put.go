@@ -60,9 +60,13 @@ type putFunc func(context.Context, api.PutRequest, io.Reader) (*api.Lines, error
 func send(e *cli.Env, put putFunc, request api.PutRequest, f messageFlags) error {
 	pr, pw := io.Pipe()
 	sent := make(chan error, 1)
+	read := 0 // valid after a receive from sent
 	go func() {
 		frames := bufio.NewWriterSize(pw, 64<<10)
-		err := readMessages(e.Stdin, f, func(body []byte) error { return api.WriteFrame(frames, body) }, frames.Flush)
+		err := readMessages(e.Stdin, f, func(body []byte) error {
+			read++
+			return api.WriteFrame(frames, body)
+		}, frames.Flush)
 		pw.CloseWithError(err) // nil is io.EOF
 		sent <- err
 	}()
@@ -85,8 +89,12 @@ func send(e *cli.Env, put putFunc, request api.PutRequest, f messageFlags) error
 		_, refused := errors.AsType[*adminsock.Refusal](err)
 		return cli.WithCode(cli.ExitRefused, putFailure(err, accepted, !refused))
 	}
-	// Only a stream that was read to its end can have ended well.
-	return <-sent
+	err = <-sent
+	if accepted != read {
+		err = errors.New("the queue manager did not receive all of the input; check any gateway in between")
+		return cli.WithCode(cli.ExitRefused, putFailure(err, accepted, false))
+	}
+	return err
 }
 
 // putFailure says how far a put or publish got. If it was interrupted, replies may be missing for messages that were stored.
