@@ -50,6 +50,8 @@ type Options struct {
 	MemoryLimit int          // in MiB, with Process; see memory_limit.go
 	Alarm       *alarm.Alarm // without Process: a memory alarm whose level the test sets
 
+	DiskMiB int // within Simulate: the space that is free for the store at each start; 0 is unlimited
+
 	StartTimeout time.Duration // if a start can take longer than Timeout
 
 	instance string // of a Replicated

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -94,8 +95,14 @@ func (n *Node) serveInProcess(ctx context.Context, ready func()) (err error) {
 	if n.machine == nil {
 		return serve(ctx, n.Name, n.DataDir, n.Addr, n.opt, &n.log, ready, nil)
 	}
+	disk := vfs.Unsynced()
+	if n.opt.DiskMiB > 0 {
+		small := errfs.New(disk)
+		small.SetRoom(int64(n.opt.DiskMiB) << 20)
+		disk = small
+	}
 	sim := daemon.Simulation{Dial: n.machine.host.Dial, Ready: func(*qmgr.Manager) { ready() },
-		Store: func(o *store.Options) { o.FS, o.SegmentSize = vfs.Unsynced(), simulatedSegmentSize }}
+		Store: func(o *store.Options) { o.FS, o.SegmentSize = disk, simulatedSegmentSize }}
 	sim.Listener, err = n.machine.listen(n.Addr)
 	if err != nil {
 		return err

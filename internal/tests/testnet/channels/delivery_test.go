@@ -105,11 +105,14 @@ func TestReceiverTreatsMAXFSIZEAsAFullQueue(t *testing.T) {
 
 func TestBatchIsRefusedWithoutDeadLetterQueue(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
-		for _, change := range []string{"ALTER QMGR DEADQ(' ')", "ALTER CHANNEL(A.B) CHLTYPE(RCVR) USEDLQ(NO)"} {
+		for change, fate := range map[string]string{
+			"ALTER QMGR DEADQ(' ')":                       "put on the dead-letter queue SYSTEM.DEAD.LETTER.QUEUE",
+			"ALTER CHANNEL(A.B) CHLTYPE(RCVR) USEDLQ(NO)": "dropped",
+		} {
 			p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
 			p.b.MQSC("DELETE QLOCAL(Q)\n%s", change)
 			p.a.PutMessage("R", mq.NewText("nonpersistent"))
-			p.b.WaitLog("AMQ9544", "dropped")
+			p.b.WaitLog("AMQ9544", fate)
 			p.a.Put("R", numbered(5)...)
 			p.a.WaitLog("AMQ9506", "2085")
 			p.a.WaitFor(chstatus, "STATUS(RETRYING)", "INDOUBT(NO)")
