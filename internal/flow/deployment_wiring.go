@@ -101,8 +101,8 @@ func (d *deployment) checkWiringOf(f *flow, old oldWiring, willRun bool) {
 	for _, fan := range f.fanIns {
 		for _, terminal := range comparedTerminals {
 			if a := (aggregate{fan.name, fan.prefix}); loses(fan.node.Node, terminal) {
-				d.Add(false, "flow %s: node %s: the %s terminal no longer reaches a node that sends, so the replies that go there are not delivered; "+
-					"%v has %d open aggregations", name, fan.node.Name, terminal, a, d.live.countOpen(a))
+				d.Add(false, "flow %s: node %s: the %s terminal no longer reaches a node that sends, so the replies that go there "+
+					"are not delivered; %v has %d open aggregations", name, fan.node.Name, terminal, a, d.live.countOpen(a))
 			}
 		}
 	}

@@ -55,7 +55,8 @@ func (w *worker) account(source string, messages ...aggr.Reply) error {
 		return nil
 	}
 	if w.getter != nil { // only a backout can return the messages that it has removed
-		return w.raise(w.looseNode, fmt.Errorf("the %s terminal is not wired, so the message that node %s got would be lost", w.terminal, w.getter.Name))
+		return w.raise(w.looseNode,
+			fmt.Errorf("the %s terminal is not wired, so the message that node %s got would be lost", w.terminal, w.getter.Name))
 	}
 	why := "the " + w.terminal + " terminal is not wired; to discard such messages, wire it to a TRACE node"
 	for _, m := range messages {

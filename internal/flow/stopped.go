@@ -63,7 +63,8 @@ func stateWarning(err error, flow, effect string) []attr.Message {
 	if err == nil {
 		return nil
 	}
-	return []attr.Message{{ID: msgWarning, Inserts: []string{fmt.Sprintf("flow %s %s, because its state cannot be stored: %v", flow, effect, err)}}}
+	text := fmt.Sprintf("flow %s %s, because its state cannot be stored: %v", flow, effect, err)
+	return []attr.Message{{ID: msgWarning, Inserts: []string{text}}}
 }
 
 // endStop adds the removal of a stored stop to the change of a DEFINE FLOW or DELETE FLOW that ends it.

@@ -152,7 +152,8 @@ func TestDeliberateEndsStillDiscard(t *testing.T) {
 
 func TestUnwiredFanInLosesNoReply(t *testing.T) {
 	t.Parallel()
-	const collect = "RIN MQINPUT QNAME(F.REPLY) DOMAIN(XMLNSC); AGG AGGREPLY AGGRNAME(T); MAP COMPUTE MODULE(Summary); OUTQ MQOUTPUT QNAME(O.OUT)"
+	const collect = "RIN MQINPUT QNAME(F.REPLY) DOMAIN(XMLNSC); AGG AGGREPLY AGGRNAME(T); " +
+		"MAP COMPUTE MODULE(Summary); OUTQ MQOUTPUT QNAME(O.OUT)"
 	const onlyOut = collect + "; RIN > AGG > MAP > OUTQ"
 	a, b, c := replyBody("A"), replyBody("B"), replyBody("C")
 	begin := func(r *rig, items ...string) {

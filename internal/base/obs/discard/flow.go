@@ -2,8 +2,9 @@ package discard
 
 // The reasons of message flows.
 var (
-	FlowNoOutput = expected("flow_no_output", "a FILTER or TRACE node, or RETURN FALSE, ends every path of a flow", "wire the path to an output node")
-	FlowUnwired  = unexpected("flow_unwired", "a terminal is not wired, and the message cannot be dead-lettered",
+	FlowNoOutput = expected("flow_no_output", "a FILTER or TRACE node, or RETURN FALSE, ends every path of a flow",
+		"wire the path to an output node")
+	FlowUnwired = unexpected("flow_unwired", "a terminal is not wired, and the message cannot be dead-lettered",
 		"wire the terminal, or make room on the dead-letter queue")
 	FlowFailed = unexpected("flow_failed", "the flow failed, and could not return the message to its queue",
 		"catch the error, or set TRANMODE(YES)")
