@@ -168,3 +168,22 @@ test("a remedy clears the form that the table shows, and spares another applicat
   await confirm();
   assert.deepEqual(qm.mqsc("DISPLAY TPSTATUS('ship/#') WHERE(RETAINED EQ YES)").match(/TOPICSTR\(ship.*?\)/g), ['TOPICSTR(ship/config/eu)']);
 });
+
+test("without a DEADQ, a fast channel's undeliverable messages are shown as dead letters and retried", async () => {
+  const sender = new Manager('DEPOT'), last = 'SYSTEM.DEAD.LETTER.QUEUE';
+  qm.mqsc('DEFINE CHANNEL(DEPOT.SHOP) CHLTYPE(RCVR)');
+  sender.mqsc(`DEFINE QLOCAL(SHOP) USAGE(XMITQ)
+    DEFINE QREMOTE(LATE) RNAME(LATE) RQMNAME(SHOP)
+    DEFINE CHANNEL(DEPOT.SHOP) CHLTYPE(SDR) XMITQ(SHOP) CONNAME('${qm.conname}')
+    START CHANNEL(DEPOT.SHOP)`);
+  sender.putOrders('LATE', 3);
+  waitUntil('the dead letters', () => orders(last).length === 3);
+  await open(page, 'queues');
+  await see(page, 'tr', last, 'Dead-letter', 'Dead letters');
+  await show(last);
+  await see(page, '[aria-label=Messages] tr', 'LATE', 'MQRC_UNKNOWN_OBJECT_NAME');
+  qm.mqsc('DEFINE QLOCAL(LATE)');
+  await press('Retry dead letters…');
+  assert.match(await confirm(), /^3 messages delivered/);
+  assert.deepEqual([orders(last), orders('LATE')], [[], [1, 2, 3]]);
+});

@@ -119,7 +119,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.qmgr }} has {{ $value }} dead letters"
+          summary: "{{ $labels.qmgr }} has {{ $value }} dead letters on {{ $labels.queue }}"
           remedy: qmgrd help DeadLetters
       - alert: ChannelNotConnecting
         expr: max without (connname, description, jobname, platform, rqmname, sslciph, type) (ibmmq_channel_status_squash) == 1

@@ -19,6 +19,23 @@ const (
 	sampledBytes    = 1 << 20
 )
 
+// DeadLetterQueues names the queues whose messages are dead letters: DEADQ, if it is set, and the last resort.
+func DeadLetterQueues(m *qmgr.Manager) []string {
+	deadQ := strings.TrimSpace(m.QmgrDef().Get("DEADQ"))
+	if deadQ == "" || deadQ == qmgr.LastResortQueue {
+		return []string{qmgr.LastResortQueue}
+	}
+	return []string{deadQ, qmgr.LastResortQueue}
+}
+
+// howManyDead does not state MAXDEPTH for the last resort, which is full long before that.
+func howManyDead(m *qmgr.Manager, q *qmgr.QueueMetrics) string {
+	if q.Name == strings.TrimSpace(m.QmgrDef().Get("DEADQ")) {
+		return fmt.Sprintf("depth %d of %d", q.Depth, q.Max)
+	}
+	return fmt.Sprintf("%d on the last resort, which has limited room", q.Depth)
+}
+
 // whyDead names the reasons and destinations that are most common in a sample of a queue's dead letters.
 // Only an administrator sees them.
 func whyDead(q *qmgr.Queue, d *qmgr.Def, admin bool) string {

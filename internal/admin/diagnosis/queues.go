@@ -52,7 +52,7 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	readElsewhere, old := ConsumingMembers(m, q.Def) > 0, q.OldestAge >= int64(oldAge.Seconds())
 	intraGroup := q.Name == xmitq.IGQQueue && m.Group() != nil // the agents open it only while they deliver
 	consumed := recentlyRead || q.In > 0 || readElsewhere || intraGroup
-	dead := q.Depth > 0 && (q.Name == strings.TrimSpace(m.QmgrDef().Get("DEADQ")) || q.Name == "SYSTEM.DEAD.LETTER.QUEUE")
+	dead := q.Depth > 0 && slices.Contains(DeadLetterQueues(m), q.Name)
 	waiting := backlog(q) > 0 && !dead && !holdsState(q)
 	backouts, idle := o.Queue.Backouts(), discard.None
 	if waiting && q.In > 0 && q.OldestAge > 0 && (old || !recentlyRead) && !readElsewhere && q.Def.Get("USAGE") != "XMITQ" {
@@ -66,9 +66,7 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	add(backouts != nil && !storesAggregations, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
 	add(q.Depth >= q.Max, true, full, depthAndWhy)
 	add(percent >= nearlyFullPercent, q.Bytes+averageSize > q.MaxBytes, sizeLimit, func() string { return fmt.Sprintf("%d%% of MAXFSIZE; %s", percent, why()) })
-	add(dead, false, deadLetters, func() string {
-		return fmt.Sprintf("depth %d of %d; %s", q.Depth, q.Max, whyDead(o.Queue, q.Def, admin))
-	})
+	add(dead, false, deadLetters, func() string { return howManyDead(m, q) + "; " + whyDead(o.Queue, q.Def, admin) })
 	add(q.Depth < q.Max && isNearlyFull(q), false, nearlyFull, depthAndWhy)
 	add(q.Def.Get("GET") == "DISABLED", true, getDisabled, depthAndWhy)
 	inTransit := intraGroup || q.Name == qmgr.PublicationQueue

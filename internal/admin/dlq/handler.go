@@ -65,19 +65,8 @@ type deadMessage struct {
 // removeUnderCursor gets the message that has been browsed, without reading it again.
 var removeUnderCursor = mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT, Limit: 1}
 
-// Run runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
-// blank: INPUTQ of the table, else DEADQ. report is told what is done with each message.
-func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table, report func(Outcome, string)) error {
-	if queue = strings.TrimSpace(queue); queue == "" {
-		queue = t.InputQ
-	}
-	if queue == "" {
-		queue = m.QmgrDef().Get("DEADQ")
-	}
-	if queue == "" {
-		return mqi.Wrap("MQOPEN", m.Name(), mqi.MQRC_UNKNOWN_OBJECT_NAME,
-			fmt.Errorf("no queue was specified, the rules table has no INPUTQ, and DEADQ is blank"))
-	}
+// runOn handles one queue.
+func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table, report func(Outcome, string)) error {
 	if t.InputQM != "" && t.InputQM != m.Name() {
 		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
 	}

@@ -273,7 +273,8 @@ func TestDeadLetterHandlerRefusals(t *testing.T) {
 	wantRC(t, r.run(bg, "INPUTQM(OTHER)\nACTION(DISCARD)"), mqi.MQRC_Q_MGR_NAME_ERROR)
 	wantRC(t, r.run(bg, "INPUTQ(NONE)\nACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	r.OK("ALTER QMGR DEADQ(' ')")
-	wantRC(t, r.run(bg, "ACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
+	r.OK("ALTER QLOCAL(SYSTEM.DEAD.LETTER.QUEUE) GET(DISABLED)") // the default without a DEADQ
+	wantRC(t, r.run(bg, "WAIT(NO)\nACTION(DISCARD)"), mqi.MQRC_GET_INHIBITED)
 }
 
 // Undeliverable: exception report, DISCARD_MSG, unit of work, nowhere to put it.

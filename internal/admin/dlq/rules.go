@@ -22,7 +22,7 @@ import (
 
 // Table is a rule table.
 type Table struct {
-	InputQ   string // blank: DEADQ of the queue manager
+	InputQ   string // blank: see Run
 	InputQM  string
 	RetryInt time.Duration // RETRYINT, between two tries
 	Wait     time.Duration // WAIT; 0 NO, negative YES: for ever

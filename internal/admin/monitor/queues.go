@@ -3,6 +3,7 @@ package monitor
 import (
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -16,7 +17,10 @@ func (s *scrape) writeQueues(selected Selection) {
 		return pairs
 	}
 	// Dead letters are always reported, so that a selection does not silence their alert.
-	dead := qmgr.NamedQueue(s.manager, s.manager.QmgrDef().Get("DEADQ"))
+	var dead []queue
+	for _, name := range diagnosis.DeadLetterQueues(s.manager) {
+		dead = append(dead, qmgr.NamedQueue(s.manager, name)...)
+	}
 	queues, complete := qmgr.ReportedQueues(s.manager, selected.Has)
 	s.truncated = s.truncated || !complete
 	writeFamilies(s, queues, labels, []metric[queue]{
@@ -40,7 +44,7 @@ func (s *scrape) writeQueues(selected Selection) {
 			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeLong) }},
 	})
 	writeFamilies(s, dead, labels, []metric[queue]{
-		{"qmgrd_dead_letter_messages", gauge, "Messages on the queue that DEADQ names.", func(q *queue) int64 { return int64(q.Depth) }},
+		{"qmgrd_dead_letter_messages", gauge, "Messages on DEADQ and on the last resort.", func(q *queue) int64 { return int64(q.Depth) }},
 	})
 }
 

@@ -21,8 +21,8 @@ func DlqhandlerCommand(e *cli.Env) *cobra.Command {
 		Example: cli.Examples(`printf 'WAIT(NO)\nREASON(MQRC_Q_FULL) ACTION(RETRY)\n' | qmgrd dlqhandler QM1 DLQ`),
 		Long: "dlqhandler reads a rules table from standard input and applies it to the messages on a dead-letter queue:\n" +
 			"ACTION(RETRY), ACTION(FWD), ACTION(DISCARD) or ACTION(IGNORE) for messages that match the patterns of a rule.\n" +
-			"QUEUE defaults to INPUTQ in the rules table, then to the queue manager's DEADQ. With WAIT(NO) it exits when\n" +
-			"no messages are left to process; with WAIT(YES), the default, it waits for more.",
+			"QUEUE defaults to INPUTQ in the rules table, then to the queue manager's DEADQ, then to SYSTEM.DEAD.LETTER.QUEUE.\n" +
+			"With WAIT(NO) it exits when no messages are left to process; with WAIT(YES), the default, it waits for more.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl, err := cli.ClientOf(c, args[0])
@@ -45,8 +45,8 @@ var Runmqdlq = &cli.Program{
 	Run:   runmqdlq,
 	Help: `Process a dead-letter queue by the rules on standard input.
 
-QUEUE defaults to INPUTQ of the rules, and then to DEADQ of the queue manager. It waits
-for further messages unless the rules begin with WAIT(NO).
+QUEUE defaults to INPUTQ of the rules, then to DEADQ of the queue manager, and then to
+SYSTEM.DEAD.LETTER.QUEUE. It waits for further messages unless the rules begin with WAIT(NO).
 qmgrd help docs/triggering-and-events.md describes the rules.
 
 Examples:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -97,7 +98,7 @@ type Traffic struct {
 // Traffic returns the history of the queues that a query selects now.
 func (h *QueueHistory) Traffic(m *qmgr.Manager, query QueueQuery) Traffic {
 	names := map[string]bool{}
-	for _, q := range query.matching(reportedQueues(m), deadQueueOf(m)) {
+	for _, q := range query.matching(reportedQueues(m), diagnosis.DeadLetterQueues(m)) {
 		names[q.Name] = true
 	}
 	return h.sum(names)

@@ -62,10 +62,10 @@ type QueuePage struct {
 // Queues returns a page of the local queues.
 func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 	m := examiner.Manager
-	deadQueue := deadQueueOf(m)
+	deadQueues := diagnosis.DeadLetterQueues(m)
 	all := reportedQueues(m)
 	backout := backoutQueues(all)
-	all = query.matching(all, deadQueue)
+	all = query.matching(all, deadQueues)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
 	for _, q := range all {
 		page.Depth += q.Depth
@@ -89,7 +89,7 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 			Depth: q.Depth, MaxDepth: q.Max, Bytes: q.Bytes, MaxBytes: q.MaxBytes, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
 			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
 			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
-			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue,
+			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: slices.Contains(deadQueues, q.Name),
 			Shared: qmgr.IsShared(q.Def), Cluster: strings.TrimSpace(q.Def.Get("CLUSTER")+q.Def.Get("CLUSNL")) != "",
 			Backout: backout[q.Name], ConsumingMembers: diagnosis.ConsumingMembers(m, q.Def), Findings: examiner.OfQueue(&q, query.Admin)})
 	}
@@ -109,17 +109,15 @@ func backoutQueues(all []qmgr.QueueMetrics) map[string]bool {
 	return names
 }
 
-func deadQueueOf(m *qmgr.Manager) string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
-
 // matching filters all in place.
-func (query QueueQuery) matching(all []qmgr.QueueMetrics, deadQueue string) []qmgr.QueueMetrics {
+func (query QueueQuery) matching(all []qmgr.QueueMetrics, deadQueues []string) []qmgr.QueueMetrics {
 	if query.Match = strings.ToUpper(query.Match); query.Match != "" && !strings.Contains(query.Match, "*") {
 		query.Match = "*" + query.Match + "*"
 	}
-	return slices.DeleteFunc(all, func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
+	return slices.DeleteFunc(all, func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueues) })
 }
 
-func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
+func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueues []string) bool {
 	switch {
 	case query.Name != "":
 		return q.Name == query.Name
@@ -129,7 +127,7 @@ func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
 		return true
 	}
 	// Applications' messages can be stuck on a SYSTEM queue, so it is listed once it has been used.
-	return (q.Depth > 0 || q.Puts > 0) && (q.Name == deadQueue || !diagnosis.IsInternalQueue(q.Name))
+	return (q.Depth > 0 || q.Puts > 0) && (slices.Contains(deadQueues, q.Name) || !diagnosis.IsInternalQueue(q.Name))
 }
 
 // reportedQueues returns all local queues, unless memory is too short. A finding then says that it is.
