@@ -175,7 +175,7 @@ var copyOccasions = map[string]func(r *copyRig) error{
 // fate says what has become of the one copy.
 func (r *copyRig) fate(err error) string {
 	ledger := r.m.Discards()
-	dead, counted := r.curDepth(cmp.Or(r.m.deadQ(), LastResortQueue)), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
+	dead, counted := r.curDepth(cmp.Or(r.m.deadLetters.deadQ(), LastResortQueue)), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
 	discards := ledger.Count(discard.SubscriberUnavailable)
 	if r.kind == "session" {
 		discards = ledger.Count(discard.SessionFull)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -14,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// What becomes of a message that cannot be delivered. Manager.dispose decides that for every mover, for the copier and for the
+// What becomes of a message that cannot be delivered. deadLetters.dispose decides that for every mover, for the copier and for the
 // queue manager's own messages. TestDispose has the table.
 
 const opDeadLetter = "dead letter"
@@ -23,6 +24,12 @@ var (
 	errNoDeadQ      = mqi.Wrap(opDeadLetter, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME, errors.New("the queue manager has no DEADQ"))
 	errOnDeadLetter = mqi.Wrap(opDeadLetter, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME, errors.New("the message is already on that queue"))
 )
+
+// deadLetters disposes of a queue manager's undeliverable messages.
+type deadLetters struct {
+	m      *Manager
+	logged atomic.Int64 // when the log last named the last resort, in Unix nanoseconds
+}
 
 // undelivered is a message that its destination has refused.
 type undelivered struct {
@@ -39,8 +46,8 @@ func (d *undelivered) persistent() bool { return d.head.MD.Persistence == mqi.MQ
 
 // dispose adds to u what becomes of a message: it goes to DEADQ, or to the last resort, or is discarded. After an error nothing has
 // been added, and the caller must let the message wait, or refuse its put.
-func (m *Manager) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
-	deadQ, obstacle := m.putOnDeadQ(u, d)
+func (dl *deadLetters) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
+	deadQ, obstacle := dl.putOnDeadQ(u, d)
 	if obstacle == nil {
 		return mover.Outcome{Queue: deadQ}, nil
 	}
@@ -49,7 +56,7 @@ func (m *Manager) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
 		return mover.Outcome{}, obstacle
 	}
 	if d.Stake != mover.Expendable {
-		obstacle = m.putOnLastResort(u, d)
+		obstacle = dl.putOnLastResort(u, d)
 		if obstacle == nil {
 			return mover.Outcome{Queue: LastResortQueue}, nil
 		}
@@ -67,40 +74,40 @@ func (m *Manager) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
 	return mover.Outcome{Dropped: obstacle}, nil
 }
 
-func (m *Manager) deadQ() string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
+func (dl *deadLetters) deadQ() string { return strings.TrimSpace(dl.m.QmgrDef().Get("DEADQ")) }
 
-func (m *Manager) putOnDeadQ(u *uow, d *undelivered) (queue string, err error) {
+func (dl *deadLetters) putOnDeadQ(u *uow, d *undelivered) (queue string, err error) {
 	if d.NoDeadQ != nil {
 		return "", d.NoDeadQ
 	}
-	queue = m.deadQ()
+	queue = dl.deadQ()
 	if queue == "" {
 		return "", errNoDeadQ
 	}
-	head, body := m.deadLetter(d)
-	if rc := m.putAs(u, queue, "", head, body); rc != 0 {
+	head, body := dl.deadLetter(d)
+	if rc := dl.m.putAs(u, queue, "", head, body); rc != 0 {
 		return "", mqi.E(opDeadLetter, queue, rc)
 	}
 	return queue, nil
 }
 
 // deadLetter returns the message with a dead-letter header, in new memory.
-func (m *Manager) deadLetter(d *undelivered) (*msghead.Head, []byte) {
+func (dl *deadLetters) deadLetter(d *undelivered) (*msghead.Head, []byte) {
 	out := *d.head
-	date, tod := msghead.PutDateTime(m.opt.Clock.Now())
+	date, tod := msghead.PutDateTime(dl.m.opt.Clock.Now())
 	var header []byte
 	out.MD, header = xmitq.Bury(&d.head.MD, xmitq.DeadLetter{Reason: int32(d.reason), DestQName: d.to.Name(),
-		DestQMgrName: cmp.Or(d.to.QMgr, m.opt.Name), PutApplType: mqi.MQAT_QMGR,
-		PutApplName: mqi.Cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH), PutDate: date, PutTime: tod}, m.ccsid())
+		DestQMgrName: cmp.Or(d.to.QMgr, dl.m.opt.Name), PutApplType: mqi.MQAT_QMGR,
+		PutApplName: mqi.Cut(dl.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH), PutDate: date, PutTime: tod}, dl.m.ccsid())
 	return &out, append(header, d.body...)
 }
 
 // disposeGenerated disposes of a message that the queue manager has made. That never fails the call that caused the message, so
 // d.Stake must allow a discard.
-func (m *Manager) disposeGenerated(u *uow, what string, d undelivered) {
+func (dl *deadLetters) disposeGenerated(u *uow, what string, d undelivered) {
 	d.Drop = &discard.Event{Reason: discard.Generated, Object: d.to.Queue,
 		Detail: fmt.Sprintf("%s dropped: its queue gave %s", what, d.reason.Name())}
-	_, _ = m.dispose(u, &d)
+	_, _ = dl.dispose(u, &d)
 }
 
 // Undeliverable is Dispose for a caller that keeps the message if DEADQ does not take it.
@@ -132,7 +139,7 @@ func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error)
 	if MayDiscard(&msg.MD, msg.Reason) {
 		u.discardOne(discard.ReportOption, name)
 	} else {
-		outcome, err = c.m.dispose(u, &undelivered{head: head, body: msg.Data, to: msg.To, reason: msg.Reason, Policy: msg.Policy,
+		outcome, err = c.m.deadLetters.dispose(u, &undelivered{head: head, body: msg.Data, to: msg.To, reason: msg.Reason, Policy: msg.Policy,
 			canBackOut: sync})
 		if err != nil {
 			return outcome, err

@@ -43,18 +43,18 @@ type amount struct {
 
 func (a amount) eighths(n int64) amount { return amount{a.messages * n / 8, a.bytes * n / 8} }
 
-func (m *Manager) putOnLastResort(u *uow, d *undelivered) error {
+func (dl *deadLetters) putOnLastResort(u *uow, d *undelivered) error {
 	if d.NoLastResort != nil {
 		return d.NoLastResort
 	}
-	t, rc := m.targetOf(u, "", LastResortQueue, d.head, d.body)
+	t, rc := dl.m.targetOf(u, "", LastResortQueue, d.head, d.body)
 	if rc != 0 {
 		return mqi.E(opDeadLetter, LastResortQueue, rc)
 	}
-	if !m.fitsLastResort(t.q, d) {
+	if !dl.fitsLastResort(t.q, d) {
 		return errLastResortFull
 	}
-	head, body := m.deadLetter(d)
+	head, body := dl.deadLetter(d)
 	rc = t.admit(fromLastResort, head, len(body), nil)
 	if rc == 0 {
 		rc = t.place(u, fromLastResort, head, body, 0)
@@ -63,13 +63,13 @@ func (m *Manager) putOnLastResort(u *uow, d *undelivered) error {
 		return mqi.E(opDeadLetter, LastResortQueue, rc)
 	}
 	if u.dry == nil {
-		m.logLastResort(d)
+		dl.logLastResort(d)
 	}
 	return nil
 }
 
 // fitsLastResort reports whether the message is within its share of q.
-func (m *Manager) fitsLastResort(q *Queue, d *undelivered) bool {
+func (dl *deadLetters) fitsLastResort(q *Queue, d *undelivered) bool {
 	var all, nonpersistent amount
 	q.under(func() {
 		messages, bytes := q.msgs.Nonpersistent()
@@ -79,14 +79,14 @@ func (m *Manager) fitsLastResort(q *Queue, d *undelivered) bool {
 	if d.persistent() {
 		used = amount{all.messages - nonpersistent.messages, all.bytes - nonpersistent.bytes}
 	}
-	share := lastResortShare(d, membudget.Limit(), m.diskForLastResort(all.bytes))
+	share := lastResortShare(d, membudget.Limit(), dl.diskForLastResort(all.bytes))
 	size := index.HeaderSizeOf(0).With(mqi.MQDLH_LENGTH_1 + len(d.body))
 	return used.messages < share.messages && used.bytes+size <= share.bytes
 }
 
 // diskForLastResort returns how many bytes the last resort may have on disk, if it has used so many already.
-func (m *Manager) diskForLastResort(used int64) int64 {
-	disk := m.opt.Store.Stats()
+func (dl *deadLetters) diskForLastResort(used int64) int64 {
+	disk := dl.m.opt.Store.Stats()
 	if disk.SpaceWarning == 0 { // the store has no disk
 		return lastResortBytes
 	}
@@ -111,13 +111,13 @@ func lastResortShare(d *undelivered, memoryBudget, diskBytes int64) amount {
 }
 
 // logLastResort writes at most one entry a minute.
-func (m *Manager) logLastResort(d *undelivered) {
-	now, last := m.opt.Clock.Now().UnixNano(), m.lastResortLogged.Load()
+func (dl *deadLetters) logLastResort(d *undelivered) {
+	now, last := dl.m.opt.Clock.Now().UnixNano(), dl.logged.Load()
 	if last != 0 && now-last < int64(time.Minute) {
 		return
 	}
-	m.lastResortLogged.Store(now)
-	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ9544W").Str("queue", d.to.Name()).Int32("rc", int32(d.reason)).
+	dl.logged.Store(now)
+	dl.m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ9544W").Str("queue", d.to.Name()).Int32("rc", int32(d.reason)).
 		Msgf("a message that cannot be delivered (%s) is kept on %s, because no DEADQ takes it. Retry or delete such messages before "+
 			"that queue is full", d.reason.Name(), LastResortQueue)
 }

@@ -100,7 +100,7 @@ type Manager struct {
 	tracer   tracer
 	keyQuota *membudget.Quota // for the selector indexes of all queues
 
-	lastResortLogged atomic.Int64 // in Unix nanoseconds
+	deadLetters deadLetters
 
 	units  atomic.Uint64 // of work that connections began
 	resets resets
@@ -231,6 +231,7 @@ func newManager(o Options) (*Manager, error) {
 	m.subs.init(m)
 	m.conns.init()
 	m.xa.m = m
+	m.deadLetters.m = m
 	m.delay.init(m)
 	return m, nil
 }

@@ -146,7 +146,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 		return
 	}
 	if rc != 0 {
-		m.disposeGenerated(u, "report message", undelivered{head: r.head, body: r.body, to: mover.Destination{Queue: r.queue, QMgr: r.qmgr},
+		m.deadLetters.disposeGenerated(u, "report message", undelivered{head: r.head, body: r.body, to: mover.Destination{Queue: r.queue, QMgr: r.qmgr},
 			reason: rc, Policy: mover.Policy{Stake: r.stake(rc)}})
 	}
 }

@@ -147,7 +147,7 @@ func (m *Manager) deadLetterLateCopy(p backend.Put, why mqi.RC) error {
 	}
 	u := &uow{}
 	defer m.leftover(u)
-	m.disposeGenerated(u, "retained publication", undelivered{head: head, body: body, to: mover.Destination{Queue: p.Queue}, reason: why,
+	m.deadLetters.disposeGenerated(u, "retained publication", undelivered{head: head, body: body, to: mover.Destination{Queue: p.Queue}, reason: why,
 		Policy: mover.Policy{Stake: mover.CannotWait}})
 	return m.commit(u)
 }

@@ -156,7 +156,7 @@ func (m *Manager) fire(u *uow, list []*firing) {
 			rc = m.putAs(u, f.initq, "", head, body)
 		}
 		if rc != 0 {
-			m.disposeGenerated(u, "trigger message", undelivered{head: head, body: body, to: mover.Destination{Queue: f.initq}, reason: rc,
+			m.deadLetters.disposeGenerated(u, "trigger message", undelivered{head: head, body: body, to: mover.Destination{Queue: f.initq}, reason: rc,
 				Policy: mover.Policy{Stake: mover.Expendable}}) // the queue triggers again
 		}
 	}

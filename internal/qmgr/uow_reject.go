@@ -63,10 +63,10 @@ func (c *Conn) requeue(op string, u *uow, why mqi.RC, policy mover.Policy) (queu
 		}
 		err = mqi.E(op, queue, rc)
 	}
-	if source.Name == c.m.deadQ() {
+	if source.Name == c.m.deadLetters.deadQ() {
 		policy.NoDeadQ = errOnDeadLetter
 	}
-	outcome, obstacle := c.m.dispose(u, &undelivered{head: head, body: rec.Body, to: mover.Destination{Queue: source.Name}, reason: why,
+	outcome, obstacle := c.m.deadLetters.dispose(u, &undelivered{head: head, body: rec.Body, to: mover.Destination{Queue: source.Name}, reason: why,
 		Policy: policy})
 	switch obstacle {
 	case nil:

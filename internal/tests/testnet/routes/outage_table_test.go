@@ -52,7 +52,9 @@ func (c outageCase) limits(route string, lasted time.Duration) (minArrived, maxD
 	case c.fault != putDisabled:
 		minArrived = tableRoom
 	}
-	if persistent || c.deadq && route != "FLOW" {
+	// The flow has TRANMODE(AUTO), and the hierarchy's subscriber is under NPMSGDLV(ALLAVAIL).
+	mayDiscard := !persistent && (route == "FLOW" || route == "HIERARCHY" && !c.deadq)
+	if !mayDiscard {
 		return minArrived, 0
 	}
 	return minArrived, tableBacklog - minArrived
