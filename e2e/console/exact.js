@@ -166,7 +166,8 @@ test("a remedy clears the form that the table shows, and spares another applicat
   await see(page, 'td a', 'ship/+/status');
   await page.click('main button:text-matches("Clear 6. retained")');
   await confirm();
-  assert.deepEqual(qm.mqsc("DISPLAY TPSTATUS('ship/#') WHERE(RETAINED EQ YES)").match(/TOPICSTR\(ship.*?\)/g), ['TOPICSTR(ship/config/eu)']);
+  const retained = qm.mqsc("DISPLAY TPSTATUS('ship/#') WHERE(RETAINED EQ YES)");
+  assert.deepEqual(retained.match(/TOPICSTR\(ship.*?\)/g), ['TOPICSTR(ship/config/eu)']);
 });
 
 test("without a DEADQ, a fast channel's undeliverable messages are shown as dead letters and retried", async () => {

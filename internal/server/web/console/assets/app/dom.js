@@ -54,8 +54,7 @@ function mergeChildren(shown, wanted) {
   }
   const nodes = [...wanted.childNodes].map(node => {
     const old = unused.get(identity(node))?.pop();
-    if (old) merge(old, node);
-    return old ?? node;
+    return old ? merge(old, node) : node;
   });
   for (const node of [...unused.values()].flat()) node.remove();
   let next = shown.firstChild;
@@ -65,14 +64,15 @@ function mergeChildren(shown, wanted) {
   }
 }
 
-/** @param {ChildNode} shown @param {ChildNode} wanted */
+/** Returns the node that is shown afterwards. @param {ChildNode} shown @param {ChildNode} wanted */
 function merge(shown, wanted) {
-  if (shown.isEqualNode(wanted)) return;
+  if (shown.isEqualNode(wanted)) return shown;
   if (!(shown instanceof Element && wanted instanceof Element)) {
-    shown.nodeValue = wanted.nodeValue;
-    return;
+    shown.replaceWith(wanted);
+    return wanted;
   }
   for (const name of shown.getAttributeNames()) if (!wanted.hasAttribute(name)) shown.removeAttribute(name);
   for (const name of wanted.getAttributeNames()) shown.setAttribute(name, wanted.getAttribute(name) ?? '');
   mergeChildren(shown, wanted);
+  return shown;
 }
