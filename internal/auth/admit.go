@@ -34,6 +34,9 @@ type ConnAuth struct {
 // checks reports whether credentials are looked at under a CHCKxxx word.
 func (c *ConnAuth) checks(word string) bool { return c.Name != "" && word != CheckNone && word != "" }
 
+// ChecksClients reports whether the credentials that a client gives are checked.
+func (c *ConnAuth) ChecksClients() bool { return c.checks(c.Client) }
+
 // Attempt is a client that wants to connect.
 type Attempt struct {
 	Query          // User is the id that the client says it runs as

@@ -89,6 +89,7 @@ func (s *security) securityFindings(in audit.Input, users *auth.Users) []audit.F
 		}
 		return accounts[user]
 	}
+	in.Users, in.SystemGroup = users, securityHost{s}.HasGroup
 	in.Settings, in.TLSOnly = s.auditSettings(), s.cfg.Enforced().TLS.RequiredBy != ""
 	issuers, trustStore := s.cfg.Issuers, s.cfg.HTTPSKeyStore
 	if cfg, err := config.Read(s.dir, s.opt.containerConfig()...); err == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -101,6 +102,9 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 		lookupErr = cmp.Or(lookupErr, err)
 		return account
 	}))
+	if o.Refused == auth.StageNone && !o.Proven && conn.ChecksClients() {
+		checkAssertedUser(ctx, conn, at, &o)
+	}
 	if ctl.hasChanged(conn, a.Credentials.User, o.User) {
 		return ctl.AdmitClient(ctx, a)
 	}
@@ -124,6 +128,23 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 		ctl.failDelay(ctx, conn.Delay)
 	}
 	return auth.Identity{}, ctl.connectError(&o)
+}
+
+// checkAssertedUser refuses a client that only asserts the name of a user who has a password.
+func checkAssertedUser(ctx context.Context, conn *loginSources, at *auth.Attempt, o *auth.Outcome) {
+	if at.Given && conn.Directory != nil && strings.EqualFold(at.Who, o.User) { // it gave that password, and a directory ignores case
+		return
+	}
+	source, err := conn.PasswordOwner(ctx, o.User)
+	switch {
+	case err != nil:
+		o.Refused, o.Unavailable = auth.StagePassword, errors.Is(err, auth.ErrUnavailable)
+		o.Why = fmt.Sprintf("the asserted user may have a password, and cannot be looked up: %v", err)
+	case source != "":
+		o.Refused = auth.StagePassword
+		o.Why = source + " has the asserted user, so the client must give that user's password, " +
+			"or get its user from the channel's MCAUSER or a CHLAUTH record with USERSRC(MAP)"
+	}
 }
 
 // connectError reports an outage with a reason code after which reconnecting clients keep trying.

@@ -31,9 +31,11 @@ type Finding struct {
 type Input struct {
 	Definitions []*objdef.Def
 	Account     auth.DirectoryFunc
-	InEffect    *auth.ConnAuth // nil while the queue manager is stopped
-	Loaded      *objdef.Def    // the AUTHINFO object of InEffect, or nil
-	TLSOnly     bool           // SecureCommsOnly
+	Users       *auth.Users            // the password file
+	SystemGroup func(name string) bool // reports whether the operating system has the group
+	InEffect    *auth.ConnAuth         // nil while the queue manager is stopped
+	Loaded      *objdef.Def            // the AUTHINFO object of InEffect, or nil
+	TLSOnly     bool                   // SecureCommsOnly
 	Settings
 }
 

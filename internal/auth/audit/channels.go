@@ -157,12 +157,27 @@ func (c *checker) accessOf(attempt auth.Attempt, users func([]auth.Rule) []strin
 			if outcome.Refused != auth.StageNone || attempt.Given && outcome.Proven {
 				continue
 			}
+			if !outcome.Proven && c.needsPassword(outcome.User) {
+				continue
+			}
 			if authority := c.authority(outcome.Identity(attempt.Channel, accounts)); authority != "" {
 				access = append(access, fmt.Sprintf("from %s as %s, with %s", from.name, outcome.User, authority))
 			}
 		}
 	}
 	return access
+}
+
+// needsPassword reports whether the password file keeps clients from asserting a user, or every member of a group.
+func (c *checker) needsPassword(user string) bool {
+	if !c.connAuth.ChecksClients() || c.authInfo != nil && c.authInfo.Get("AUTHTYPE") == "IDPWLDAP" {
+		return false
+	}
+	if group, ok := strings.CutPrefix(user, memberOf); ok {
+		return slices.Contains(c.Users.Spellings(auth.Group, group), group) && !c.SystemGroup(group)
+	}
+	_, found := c.Users.Find(user)
+	return found
 }
 
 func (c *checker) assertableUsers(rules []auth.Rule) []string {

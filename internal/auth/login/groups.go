@@ -99,9 +99,17 @@ func (s *Sources) LookUpConnected(ctx context.Context) {
 	}
 }
 
-// OtherOwner names the source in which a user name belongs to somebody who logs in with a password, or returns "".
+// OtherOwner is PasswordOwner for an operating system user. With AUTHORMD(OS), the directory's user of that name is the same user.
 func (s *Sources) OtherOwner(ctx context.Context, user string) (source string, err error) {
-	if !s.DirectoryGroups {
+	if s.LDAP && !s.DirectoryGroups {
+		return "", nil
+	}
+	return s.PasswordOwner(ctx, user)
+}
+
+// PasswordOwner names the source in which a user name belongs to somebody who logs in with a password, or returns "".
+func (s *Sources) PasswordOwner(ctx context.Context, user string) (source string, err error) {
+	if s.Directory == nil {
 		if _, found := s.Users.Find(user); found && !s.LDAP {
 			return "the password file", nil
 		}

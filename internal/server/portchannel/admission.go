@@ -83,7 +83,7 @@ func (s *Socket) identify(ctx context.Context, a *access.ClientAttempt) (passing
 		return true, &Refusal{"AMQ9510E", mqi.MQRC_CHANNEL_NOT_AVAILABLE, fmt.Errorf("the channel cannot be used: %w", err)}
 	}
 	rules := s.set.qm.Access().ConnAuth()
-	checksPasswords := rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone
+	checksPasswords := rules.ChecksClients()
 	if s.Def.Yes("USECLTID") {
 		a.User = s.ClientID
 	} else if checksPasswords {

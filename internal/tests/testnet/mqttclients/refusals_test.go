@@ -73,6 +73,8 @@ REFRESH SECURITY TYPE(CONNAUTH)`},
 	{name: "PROTOCOL", only: "WebSocket", attributes: "PROTOCOL(MQTTV3,MQTTV311)"},
 	{name: "asserted administrator", only: "MQTT", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "mqm"},
 		mqsc: "SET CHLAUTH(CH) TYPE(BLOCKUSER) USERLIST('nobody')"},
+	{name: "asserted user with a password", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "device"},
+		prepare: func(s *server) { s.requirePasswords(auth.CheckAdmins, "device") }},
 	{name: "lost SUB", only: "MQTT", prepare: leaveSession, client: hello{durable: true},
 		mqsc: "SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(SUB)"},
 	{name: "queue of the session in use", only: "MQTT", client: hello{durable: true}, prepare: func(s *server) {
