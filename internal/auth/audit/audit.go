@@ -117,7 +117,7 @@ func (c *checker) checkConnAuth() {
 		c.add("the passwords and tokens of clients are not checked", c.requirePasswords()...)
 	}
 	if c.authInfo != nil && c.authInfo.Get("AUTHORMD") == "OS" {
-		c.add("with AUTHORMD(OS), a directory user with a local administrator's name is an administrator",
+		c.add("with AUTHORMD(OS), a directory user named like a member of mqm or the AdminSocket group is an administrator",
 			"set AUTHORMD(SEARCHGRP) on "+title(c.authInfo)+", with your directory's BASEDNG, CLASSGRP and FINDGRP", refresh)
 	}
 	if c.InEffect != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -36,7 +37,7 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
-		return directoryLogin(entry), s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return directoryLogin(entry), s.checkDirectoryUser(entry.User, c.OwnAccount && entry.User == c.User)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	case s.IsSystemUser(c.User):
@@ -85,7 +86,7 @@ func (s *Sources) verifyToken(ctx context.Context, token string) (Login, error) 
 
 // checkTokenUser also refuses the name of a directory's administrator.
 func (s *Sources) checkTokenUser(ctx context.Context, user string) error {
-	if err := s.checkExternalUser(user, false); err != nil || s.AdminGroup == "" {
+	if err := s.checkExternalUser(user); err != nil || s.AdminGroup == "" {
 		return err
 	}
 	account, err := s.AwaitAccount(ctx, user)
@@ -95,9 +96,23 @@ func (s *Sources) checkTokenUser(ctx context.Context, user string) error {
 	return err
 }
 
+// checkDirectoryUser is checkExternalUser, except that with AUTHORMD(OS) an administrator may have put the user in a local group
+// with full authority. ownAccount is Credentials.OwnAccount.
+func (s *Sources) checkDirectoryUser(user string, ownAccount bool) error {
+	if s.DirectoryGroups {
+		return s.checkExternalUser(user)
+	}
+	isUser := func(name string) bool { return strings.EqualFold(name, user) }
+	if !ownAccount && slices.ContainsFunc([]string{"root", auth.AdminGroup, s.Owner}, isUser) {
+		return fmt.Errorf("%s is the name of a local administrator; log in as another directory user, "+
+			"and put that user in the local group mqm or grant it authority", user)
+	}
+	return auth.CheckExternalUser(user)
+}
+
 // checkExternalUser keeps a directory or issuer from making an administrator by its choice of a name.
-func (s *Sources) checkExternalUser(user string, mayAdminister bool) error {
-	if err := auth.CheckExternalUser(user); err != nil || mayAdminister {
+func (s *Sources) checkExternalUser(user string) error {
+	if err := auth.CheckExternalUser(user); err != nil {
 		return err
 	}
 	if s.LocalAccount(user).Admin || s.LocalAccount(strings.ToLower(user)).Admin {
@@ -118,7 +133,7 @@ func (s *Sources) LoginOf(user string) (Login, error) {
 		if entry.Closed != "" {
 			return Login{}, fmt.Errorf("the directory account of user %s is %s", user, entry.Closed)
 		}
-		return directoryLogin(entry), s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return directoryLogin(entry), s.checkDirectoryUser(entry.User, false)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}

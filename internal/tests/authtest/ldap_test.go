@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/user"
 	"slices"
 	"strings"
 	"testing"
@@ -127,7 +128,37 @@ func TestEveryAuthorizationMethodFindsGroups(t *testing.T) {
 	r.alterDirectory("AUTHORMD(OS)")
 	r.admits(as("outsider"))
 	r.denies(as("buyer"), "lacks CONNECT")
-	r.post(201, r.browser(), "root", ordersPath, "hi")
+}
+
+func TestDirectoryUserIsNoAdministratorByName(t *testing.T) {
+	me, err := user.Current()
+	check(t, err)
+	names, entries := slices.Compact([]string{"root", me.Username, "mqm"}), ""
+	for _, name := range names[1:] { // the directory already has root
+		entries += person("namesake-"+name, "uid: "+name)
+	}
+	r, _ := directoryRig(t, "", entries)
+	r.addUser("outsider", "mqm")
+	r.MQSC("ALTER QMGR CHLAUTH(DISABLED)")
+	r.alterDirectory("AUTHORMD(OS) CHCKLOCL(OPTIONAL)")
+	amqpAddr, mqttAddr := r.startChannel("AMQP", ""), r.startChannel("MQTT", "")
+	for protocol, try := range r.logins("outsider", amqpAddr, mqttAddr) {
+		if err := try(); err != nil {
+			t.Errorf("a member of the local group mqm, %s: %v", protocol, err)
+		}
+	}
+	for _, name := range names {
+		r.denies(as(name), name+" is the name of a local administrator; log in as another")
+		r.post(401, r.browser(), name, ordersPath, "hi")
+		r.post(401, r.browser(), "", loginPath, fmt.Sprintf(`{"username":%q,"password":%q}`, name, Password))
+		r.post(401, r.browser(r.ca.Issue(name, nil)), "", ordersPath, "hi")
+		for _, err := range []error{r.sendAMQP(amqpAddr, name, Password), r.connectMQTT(mqttAddr, name, Password)} {
+			if !errors.Is(err, errDenied) {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+	contains(t, r.local(me.Username, "POST", mqscPath, "DEFINE QLOCAL(X)\n"), "AMQ8006I") // the kernel has named this caller
 }
 
 func TestAuthorityRecordsNameDirectoryEntries(t *testing.T) {
