@@ -171,10 +171,6 @@ func issuerFindings(issuers []token.Issuer) (list []audit.Finding) {
 			list = append(list, finding(fmt.Sprintf("the keys of issuer %q cannot be read: %v", issuer.Name, err),
 				"correct "+issuer.Endpoint, "REFRESH SECURITY"))
 		}
-		if issuer.Audience == "" {
-			list = append(list, finding(fmt.Sprintf("issuer %q has no Audience, so its tokens for other services are accepted too", issuer.Name),
-				"add Audience to its JWKS stanza in qm.ini", "REFRESH SECURITY"))
-		}
 	}
 	return list
 }

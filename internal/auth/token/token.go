@@ -39,10 +39,13 @@ func (i Issuer) Check() error {
 		return i.Err
 	case i.Name == "":
 		return errors.New("IssuerName is missing")
-	case err == nil && (u.Scheme == "https" && u.Host != "" || u.Scheme == "file" && u.Host == "" && path.IsAbs(u.Path)):
-		return nil
+	case err != nil || !(u.Scheme == "https" && u.Host != "" || u.Scheme == "file" && u.Host == "" && path.IsAbs(u.Path)):
+		return errors.New("the Endpoint must be an https: URL, or a file: URL with an absolute path")
+	case i.Audience == "":
+		return errors.New("it has no Audience, which tells this service's tokens from those for others; " +
+			"set Audience to the value of their aud claim, and run REFRESH SECURITY")
 	}
-	return errors.New("the Endpoint must be an https: URL, or a file: URL with an absolute path")
+	return nil
 }
 
 // Options are what a Verifier needs from the queue manager.
@@ -117,7 +120,7 @@ func (i Issuer) accept(claims *jwt.Claims, all map[string]any, now time.Time) (s
 		return "", fmt.Errorf("the token expired at %s", claims.Expiry.Time().UTC().Format(time.RFC3339))
 	case claims.NotBefore != nil && now.Add(clockSkew).Before(claims.NotBefore.Time()):
 		return "", errors.New("the token is not valid yet")
-	case i.Audience != "" && !claims.Audience.Contains(i.Audience):
+	case !claims.Audience.Contains(i.Audience):
 		return "", fmt.Errorf("the token's audience does not include %s", i.Audience)
 	case i.UserClaim == "":
 		return "", nil

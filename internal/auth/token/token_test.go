@@ -12,7 +12,7 @@ import (
 func TestEndpointsNeedTLSOrAFile(t *testing.T) {
 	for endpoint, valid := range map[string]bool{"https://localhost/keys": true, "file:/keys": true, "file:///keys": true,
 		"http://localhost/keys": false, "file:keys": false, "": false, ":": false} {
-		if err := (Issuer{Name: "shop", Endpoint: endpoint}).Check(); (err == nil) != valid {
+		if err := (Issuer{Name: "shop", Endpoint: endpoint, Audience: "orders"}).Check(); (err == nil) != valid {
 			t.Errorf("%q: %v", endpoint, err)
 		}
 	}
@@ -49,7 +49,7 @@ func FuzzUnsignedTokenIsRefused(f *testing.F) {
 		f.Fatal(keys, err)
 	}
 	now := clock.NewFake(time.Now())
-	v := New([]Issuer{{Name: "shop", Endpoint: "file:/unused", UserClaim: "user"}}, nil, Options{Clock: now})
+	v := New([]Issuer{{Name: "shop", Endpoint: "file:/unused", UserClaim: "user", Audience: "orders"}}, nil, Options{Clock: now})
 	v.issuers["shop"].current.Store(&keySet{keys: keys, fetched: now.Now(), tried: now.Now()})
 	encode := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
 	f.Fuzz(func(t *testing.T, header, claims, signature string) {

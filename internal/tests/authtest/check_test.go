@@ -26,7 +26,9 @@ func TestCheckReadsKeySetFiles(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
 	r.addINI("JWKS:\nIssuerName=shop\nEndpoint=file:" + r.Dir() + "/keys.json")
-	contains(t, r.findings(), "no such file", "has no Audience")
+	contains(t, r.findings(), "are refused: it has no Audience")
+	r.addINI("Audience=orders")
+	contains(t, r.findings(), "no such file")
 	for text, cause := range map[string]string{"{": "not valid JSON", `{"keys":[]}`: "no public signature key"} {
 		r.write("keys.json", text)
 		contains(t, r.findings(), cause)

@@ -356,7 +356,7 @@ func TestLoopbackOnlyCoversDirectoriesAndIssuers(t *testing.T) {
 	addr := strings.Replace(link.Addr, "127.0.0.1", "0.0.0.0", 1)
 	r := useDirectory(t, testnet.ConnName(addr))
 	r.WaitLog("SECCOMM(NO) sends plaintext")
-	r.addINI("JWKS:\nIssuerName=" + issuer.Name + "\nEndpoint=https://" + addr)
+	r.addINI("JWKS:\nIssuerName=" + issuer.Name + "\nAudience=orders\nEndpoint=https://" + addr)
 	r.MQSC("REFRESH SECURITY")
 	r.postpones(as("buyer"), "QMGRD_LOOPBACK_ONLY")
 	r.postpones(bearer(issuer.Sign(issuer.Key, nil)), "QMGRD_LOOPBACK_ONLY")

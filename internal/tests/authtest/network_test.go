@@ -21,7 +21,7 @@ func byName(address string, b resolvetest.Behavior) string {
 }
 
 func verifyByName(t *testing.T, issuer *Issuer, b resolvetest.Behavior) error {
-	v := token.New([]token.Issuer{{Name: issuer.Name, Endpoint: byName(issuer.Name, b)}}, nil,
+	v := token.New([]token.Issuer{{Name: issuer.Name, Endpoint: byName(issuer.Name, b), Audience: "orders"}}, nil,
 		token.Options{Clock: clock.Real(), Log: new(zerolog.Nop()), TLS: func() (*tls.Config, error) { return issuer.CA.Client(), nil }})
 	_, err := v.Verify(t.Context(), issuer.Sign(issuer.Key, nil))
 	return err

@@ -101,6 +101,11 @@ func TestRefreshRereadsIssuers(t *testing.T) {
 	r.MQSC("REFRESH SECURITY")
 	r.WaitLog("second", "has no Audience")
 	client := bearer(issuer.Sign(issuer.Key, map[string]any{"iss": "second"}))
+	r.denies(client, "set Audience")
+	r.Restart()
+	r.denies(client, "set Audience")
+	r.addINI("Audience=orders")
+	r.MQSC("REFRESH SECURITY")
 	r.denies(client, "needs a UserClaim")
 	r.MQSC("ALTER AUTHINFO(FILE) AUTHTYPE(IDPWOS) ADOPTCTX(NO)\nREFRESH SECURITY")
 	r.admits(client)
@@ -113,7 +118,7 @@ func TestRefreshRereadsIssuers(t *testing.T) {
 func TestKeysRotate(t *testing.T) {
 	t.Parallel()
 	issuer, now, second := StartIssuer(t), clock.NewFake(time.Now()), NewKey(t, "second")
-	v := token.New([]token.Issuer{{Name: issuer.Name, Endpoint: issuer.Name}}, nil,
+	v := token.New([]token.Issuer{{Name: issuer.Name, Endpoint: issuer.Name, Audience: "orders"}}, nil,
 		token.Options{Clock: now, Log: new(zerolog.Nop()), TLS: func() (*tls.Config, error) { return issuer.CA.Client(), nil }})
 	after := func(d time.Duration, key jose.JSONWebKey, valid bool, fetches int64) {
 		t.Helper()
