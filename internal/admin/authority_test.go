@@ -149,11 +149,11 @@ func TestChlauthValues(t *testing.T) {
 		text string
 		vals string
 	}{
-		{0, mapped, "* 10.1.2.3 10.* 10.1-9.*.3 1.2.3.* fe80::* 1:2:3:4:5:6:7:8 ::1 host.example *.example 10-0-0-1.example my_host 2001:db8::1-ff"},
-		{0, blocked, "10.1.2.3 10.* * ::1 fe80::*"},
-		{mqi.MQRCCF_IPADDR_ERROR, mapped, "10.0.0.0/8 10.0.0 10.0.0.256 10.0.0.1.2 10 1*.2.3.4 1..2.3 fe80::x 1:2:3 1:2:3:4:5:6:7:8:9 a,b"},
+		{0, mapped, "* 10.1.2.3 10.* 10.1-9.*.3 1.2.3.* fe80:* 1:2:3:4:5:6:7:8 ::1 host.example *.example 10-0-0-1.example my_host 2001:db8::1-ff"},
+		{0, blocked, "10.1.2.3 10.* * ::1 fe80:*"},
+		{mqi.MQRCCF_IPADDR_ERROR, mapped, "10.0.0.0/8 10.0.0 10.0.0.256 10.0.0.1.2 10 1*.2.3.4 1..2.3 fe80::x 1:2:3 1:2:3:4:5:6:7:8:9 a,b fe80::*"},
 		{mqi.MQRCCF_IPADDR_RANGE_ERROR, mapped, "10.0.0.9-3 2001:db8::ff-1"},
-		{mqi.MQRCCF_IPADDR_ERROR, blocked, "10.0.0.0/8 host.example 1.2.3"},
+		{mqi.MQRCCF_IPADDR_ERROR, blocked, "10.0.0.0/8 host.example 1.2.3 fe80::*"},
 		{mqi.MQRCCF_IPADDR_RANGE_ERROR, blocked, "1.2.3.9-1"},
 		{mqi.MQRCCF_CHLAUTH_CLNTUSER_ERROR, "SET CHLAUTH('C') TYPE(USERMAP) MCAUSER('u') CLNTUSER('%s')", "* jo*"},
 		{mqi.MQRCCF_SSL_PEER_NAME_ERROR, "SET CHLAUTH('C') TYPE(SSLPEERMAP) MCAUSER('u') SSLPEER('%s')", "rubbish XX=y"},

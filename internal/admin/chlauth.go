@@ -142,6 +142,9 @@ func (x *exec) putChlauth(o *qmgr.Object, profile, typ, action string, t objdef.
 	if old != nil && action == "ADD" && t.List == "" {
 		return command.Failed(mqi.MQRCCF_CHLAUTH_ALREADY_EXISTS, command.MsgChlauthExists, profile)
 	}
+	if r := x.refuseAmbiguousAddresses(old, profile); r != nil {
+		return r
+	}
 	d, err := objdef.New("CHLAUTH", o.Name)
 	if err != nil {
 		return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
@@ -171,6 +174,18 @@ func (x *exec) putChlauth(o *qmgr.Object, profile, typ, action string, t objdef.
 	d.StampAltered(x.m.Clock().Now())
 	x.Change().Put(o, d)
 	return x.Submit(x.Success(x.c.Name))
+}
+
+// refuseAmbiguousAddresses refuses a pattern that matches less than it seems to. A script may repeat one that the record already has.
+func (x *exec) refuseAmbiguousAddresses(old *objdef.Def, profile string) *attr.Reply {
+	for _, keyword := range []string{"ADDRESS", "ADDRLIST"} {
+		for _, pattern := range objdef.Items(command.ParamOf(x.c, keyword)) {
+			if text := auth.AddressWarning(pattern); text != "" && (old == nil || !objdef.HasItem(old.Get(keyword), pattern)) {
+				return command.Conflict(mqi.MQRCCF_IPADDR_ERROR, profile, keyword+": "+text)
+			}
+		}
+	}
+	return nil
 }
 
 const maxBlockItems = 256

@@ -28,10 +28,9 @@ func TestEveryFormOfAnAddressBlocks(t *testing.T) {
 	contains(t, r.MQSC(runcheck, "2001:db8:5::6"), "AMQ9783I")
 }
 
-func TestAmbiguousAddressesAreReported(t *testing.T) {
+func TestAmbiguousAddressesAreRefused(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
-	contains(t, r.mapAddress("2001:db8::*", "USERSRC(NOACCESS)"), "AMQ8995W", "only 2001:db8:0:0:0:0:0:*")
-	contains(t, r.MQSC("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.*','fe80::*')"), "AMQ8995W")
-	contains(t, r.findings(), "2001:db8::* is ambiguous", "fe80::* is ambiguous")
+	r.fails("SET CHLAUTH(APP) TYPE(ADDRESSMAP) ADDRESS('2001:db8::*') USERSRC(NOACCESS)", "only 2001:db8:0:0:0:0:0:*")
+	r.fails("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.*','fe80::*')", "fe80::* is ambiguous")
 }
