@@ -54,6 +54,8 @@ func (s *security) addSecurity(f *features) error {
 	for _, class := range warnedClasses {
 		executor.In(&f.options).AddChecks(executor.Check{Class: class, Warn: s.newWarnings})
 	}
+	executor.In(&f.options).AddChecks(executor.Check{Class: objdef.ClassQmgr, Concerns: changesKeyRepository,
+		Validate: s.refuseMistypedKeyRepository})
 	return nil
 }
 

@@ -4,13 +4,36 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // initialLabelPrefix starts the CERTLABL of a new queue manager, which need not name a certificate.
 const initialLabelPrefix = "ibmwebspheremq"
+
+func changesKeyRepository(old, next *objdef.Def) bool {
+	return old != nil && next != nil && old.Get("SSLKEYR") != next.Get("SSLKEYR")
+}
+
+// refuseMistypedKeyRepository examines a new SSLKEYR. A preview accepts the stored one, and reads files only for an administrator.
+func (s *security) refuseMistypedKeyRepository(r *executor.Request, _, next *objdef.Def) *attr.Reply {
+	if r.Scratch() != nil && (!r.Identity().Admin || !changesKeyRepository(s.qm.QmgrDef(), next)) {
+		return nil
+	}
+	keys := s.newKeys(func() *objdef.Def { return next })
+	keys.Log = new(zerolog.Nop())
+	if err := keys.CheckName(strings.TrimSpace(next.Get("SSLKEYR"))); err != nil {
+		return command.Conflict(mqi.MQRCCF_ATTR_VALUE_ERROR, s.opt.Name, err.Error())
+	}
+	return nil
+}
 
 // choiceFindings reports where SSLKEYR or a CERTLABL does not name the keys that are used.
 func choiceFindings(keys *tlsconfig.Keys, defs []*objdef.Def) (list []audit.Finding) {

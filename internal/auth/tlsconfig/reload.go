@@ -99,6 +99,22 @@ func (k *Keys) Substitution() string {
 	return ""
 }
 
+// CheckName refuses a place that names nothing, so that Load would use other keys from its directory. A place whose directory has
+// no keys yet is accepted, and Load reports those that cannot be read.
+func (k *Keys) CheckName(place string) error {
+	resolved := k.resolve(place)
+	r, _ := k.read(resolved)
+	name := filepath.Base(withoutForeignExtension(resolved))
+	if r == nil || !r.besideName || name == defaultStem || r.byLabel[strings.ToLower(strings.TrimSuffix(name, filepath.Ext(name)))] != nil {
+		return nil
+	}
+	if slices.ContainsFunc([]string{"", ".kdb", ".jks"}, func(ext string) bool { return exists(resolved + ext) }) {
+		return nil // Load explains what it uses instead
+	}
+	return fmt.Errorf("SSLKEYR(%s) names no directory, key store or key, so other keys from %s would be used; "+
+		"correct the name, create the key store first, or name the directory", place, r.dir)
+}
+
 func (k *Keys) describeSubstitute(r *keyring, place string, isFallback bool) string {
 	name, dir := filepath.Base(place), filepath.Dir(k.resolve(place))
 	named := r.byLabel[strings.ToLower(strings.TrimSuffix(name, filepath.Ext(name)))]

@@ -135,7 +135,7 @@ func TestFailedDownloadOfAListKeepsRevocations(t *testing.T) {
 	r.admits(r.overTLS(revoked))
 }
 
-func TestMistypedKeyRepositoryIsReported(t *testing.T) {
+func TestMistypedKeyRepositoryIsRefusedUnlessStored(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
 	const warning = "does not name the keys in use"
@@ -148,7 +148,14 @@ func TestMistypedKeyRepositoryIsReported(t *testing.T) {
 		}
 		r.admits(r.overTLS())
 	}
-	if out := use("ssl/typo"); strings.Count(out, warning) != 2 || !strings.Contains(out, "CN=QM1") {
+	for _, name := range []string{"ssl/typo", "ssl/typo.kdb", "ssl/typo.pem"} {
+		r.fails("ALTER QMGR SSLKEYR('"+r.Dir()+"/"+name+"')", "names no directory, key store or key", "correct the name")
+	}
+	contains(t, r.MQSC("DISPLAY QMGR SSLKEYR"), "ssl/qm.pem")
+
+	r.MQSC("ALTER QMGR SSLKEYR('%s/later/typo')", r.Dir()) // before the directory has keys
+	r.write("later/qm.pem", r.read("ssl/qm.pem"))
+	if out := use("later/typo"); strings.Count(out, warning) != 2 || !strings.Contains(out, "CN=QM1") {
 		t.Errorf("the refresh and the check must both warn: %s", out)
 	}
 	r.Stop()
