@@ -322,14 +322,14 @@ func TestFailedSyncEndsTheManager(t *testing.T) {
 	}
 }
 
-// SIGTERM ends immediately, SIGINT quiesces, a second signal of any kind preempts (architecture §9).
+// SIGTERM ends immediately, SIGINT quiesces, a second signal of any kind ends immediately, and a third preempts.
 func TestSignals(t *testing.T) {
 	for _, c := range []struct {
 		sig  os.Signal
 		n    int
 		want store.StopMode
-	}{{syscall.SIGTERM, 1, store.Immediate}, {os.Interrupt, 1, store.Quiesce}, {os.Interrupt, 2, store.Preempt},
-		{syscall.SIGTERM, 2, store.Preempt}} {
+	}{{syscall.SIGTERM, 1, store.Immediate}, {os.Interrupt, 1, store.Quiesce}, {os.Interrupt, 2, store.Immediate},
+		{syscall.SIGTERM, 2, store.Immediate}, {os.Interrupt, 3, store.Preempt}, {syscall.SIGTERM, 3, store.Preempt}} {
 		if got := signalMode(c.sig, c.n); got != c.want {
 			t.Errorf("%v number %d: %v, want %v", c.sig, c.n, got, c.want)
 		}
@@ -339,7 +339,7 @@ func TestSignals(t *testing.T) {
 	out := ForwardSignals(ctx, sigs)
 	sigs <- os.Interrupt
 	sigs <- syscall.SIGTERM
-	if a, b := <-out, <-out; a.Mode != store.Quiesce || b.Mode != store.Preempt {
+	if a, b := <-out, <-out; a.Mode != store.Quiesce || b.Mode != store.Immediate || b.Signals != 2 {
 		t.Errorf("%+v %+v", a, b)
 	}
 	cancel()

@@ -59,8 +59,8 @@ func (d *daemon) logQuiesce(ctx context.Context) error {
 		for _, text := range d.quiesceWarnings() {
 			if text != logged {
 				logged = text
-				d.log.Warn().Str(obs.FieldAMQ, "AMQ8156W").Msgf("queue manager %s is %s; endmqm -i ends it without them, "+
-					"and keeps the NPMCLASS(HIGH) messages that a second signal would discard", d.opt.Name, text)
+				d.log.Warn().Str(obs.FieldAMQ, "AMQ8156W").Msgf("queue manager %s is %s; endmqm -i or a second signal ends it "+
+					"without them, and keeps the NPMCLASS(HIGH) messages", d.opt.Name, text)
 			}
 		}
 	}

@@ -75,15 +75,29 @@ func reapChildren() {
 	}
 }
 
-// signalMode is what a signal asks for: SIGINT quiesces, SIGTERM ends at once, a second one preempts.
+// signalMode is what a signal asks for: SIGINT quiesces, and SIGTERM or a second signal ends at once. Only a third preempts, because
+// users repeat Ctrl-C, and timeout(1) signals both the process and its group.
 func signalMode(s os.Signal, n int) store.StopMode {
 	switch {
-	case n > 1:
+	case n > 2:
 		return store.Preempt
-	case s == os.Interrupt:
+	case n == 1 && s == os.Interrupt:
 		return store.Quiesce
 	}
 	return store.Immediate
+}
+
+// signalAdvice says what the last of some signals does, and what another would do.
+func signalAdvice(signals int, mode store.StopMode) string {
+	switch {
+	case mode == store.Preempt:
+		return "the shutdown is preemptive, and discards the NPMCLASS(HIGH) messages"
+	case mode == store.Quiesce:
+		return "the shutdown waits for applications; a second signal makes it immediate, and still keeps the NPMCLASS(HIGH) messages"
+	case signals == 1:
+		return "the shutdown is immediate, and keeps the NPMCLASS(HIGH) messages; a third signal would discard them"
+	}
+	return "the shutdown is immediate, and keeps the NPMCLASS(HIGH) messages; one more signal would discard them"
 }
 
 // ForwardSignals turns signals into stop requests until ctx ends.
@@ -96,7 +110,7 @@ func ForwardSignals(ctx context.Context, sigs <-chan os.Signal) <-chan StopReque
 				return
 			case s := <-sigs:
 				select {
-				case out <- StopRequest{Mode: signalMode(s, n), Why: s.String()}:
+				case out <- StopRequest{Mode: signalMode(s, n), Why: s.String(), Signals: n}:
 				case <-ctx.Done():
 					return
 				}

@@ -134,13 +134,17 @@ func (d *daemon) quiesceClients(ctx context.Context) error {
 func (d *daemon) followStop(first lifecycle.State, hurry func()) {
 	defer hurry()
 	var limit <-chan time.Time
-	mode := first.Mode
+	mode, signals := first.Mode, 0
 	if mode == store.Preempt {
 		limit = d.clk.After(preemptGrace)
 	}
 	for s, changed := d.life.Watch(); s.Phase == lifecycle.Stopping; s, changed = d.life.Watch() {
 		if limit == nil && s.Terminated && d.cfg.GracePeriod > 0 {
 			limit = d.clk.After(d.cfg.GracePeriod)
+		}
+		if s.Signals > signals {
+			signals = s.Signals
+			d.log.Info().Msgf("signal %d received: %s", signals, signalAdvice(signals, s.Mode))
 		}
 		if s.Mode > mode {
 			mode = s.Mode

@@ -33,6 +33,7 @@ type State struct {
 
 	Mode       store.StopMode // of the stop; it can only become quicker
 	Why        string         // who asked for Mode
+	Signals    int            // that have asked for the stop
 	Terminated bool           // SIGTERM has come, which begins a container's grace period
 	Reconnect  bool           // the stop tells reconnectable clients to reconnect
 	Restart    bool           // only a GroupRoleEnded has asked for the stop, so the process starts again
@@ -52,8 +53,9 @@ type (
 	Started struct{}
 	// Stop is a request to end.
 	Stop struct {
-		Mode store.StopMode
-		Why  string // for the log: the name of a signal, or "a command"
+		Mode    store.StopMode
+		Why     string // for the log: the name of a signal, or "a command"
+		Signals int    // how many the process has received, if this request is one
 	}
 	// Reconnect asks the stop to send reconnectable clients away.
 	Reconnect struct{}
@@ -103,7 +105,7 @@ func (e Stop) apply(s State) State {
 	if s.Phase != Stopping || e.Mode > s.Mode {
 		s.Phase, s.Mode, s.Why = Stopping, e.Mode, e.Why
 	}
-	s.Restart = false
+	s.Restart, s.Signals = false, max(s.Signals, e.Signals)
 	s.Terminated = s.Terminated || e.Why == syscall.SIGTERM.String()
 	return s
 }

@@ -36,7 +36,7 @@ single,multi,replicated  running      TERM,-i               immediately        k
 single,multi,replicated  running      -p                    preemptively       lost
 single,multi,replicated  quiescing    TERM,-i               immediately        kept
 single,multi,replicated  quiescing    -p                    preemptively       lost
-single,multi,replicated  interrupted  INT                   preemptively       lost`
+single,multi,replicated  interrupted  INT,TERM              immediately        kept`
 
 func TestEveryStopInEveryPhase(t *testing.T) {
 	testtier.Long(t)
