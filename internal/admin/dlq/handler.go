@@ -42,15 +42,18 @@ type deadHandler struct {
 	in     qmgr.Handle
 	report func(Outcome, string)
 	state  map[mqi.Token]*deadState
+
+	passes   int
+	departed *history
 }
 
 // deadState is what is remembered of a message between passes.
 type deadState struct {
-	rule  int       // place in rules to go on at
-	tries int       // of that rule's action
-	next  time.Time // not before
-	done  bool      // no rule has anything to do with it: it stays
-	seen  bool      // in this pass
+	arrival int // the first pass at whose start it was queued
+	tried   attempts
+	next    time.Time // not before
+	done    bool      // no rule has anything to do with it: it stays
+	seen    bool      // in this pass
 }
 
 // deadLetter is one message of the queue, taken apart.
@@ -82,7 +85,7 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 		return err
 	}
 	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, report: report,
-		state: map[mqi.Token]*deadState{}}
+		state: map[mqi.Token]*deadState{}, departed: newHistory()}
 	for {
 		if err := h.pass(ctx); err != nil {
 			return err
@@ -98,8 +101,27 @@ func (h *deadHandler) say(outcome Outcome, format string, args ...any) {
 	h.report(outcome, fmt.Sprintf(format, args...))
 }
 
+// noteArrivals lists the queue before a pass changes it, so that a second, identical message is not taken for the return of the first.
+func (h *deadHandler) noteArrivals(ctx context.Context) error {
+	for option := int32(mqi.MQGMO_BROWSE_FIRST); ; option = mqi.MQGMO_BROWSE_NEXT {
+		m, err := mover.Get(ctx, h.c, h.in, mover.Request{Options: option | mqi.MQGMO_FAIL_IF_QUIESCING, Limit: 1})
+		switch {
+		case mover.Reason(err) == mqi.MQRC_NO_MSG_AVAILABLE || ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		case h.state[m.Token] == nil:
+			h.state[m.Token] = &deadState{arrival: h.passes}
+		}
+	}
+}
+
 // pass looks at every message once.
 func (h *deadHandler) pass(ctx context.Context) error {
+	h.passes++
+	if err := h.noteArrivals(ctx); err != nil {
+		return err
+	}
 	for _, st := range h.state {
 		st.seen = false
 	}
@@ -122,7 +144,7 @@ func (h *deadHandler) pass(ctx context.Context) error {
 		opt = mqi.MQGMO_BROWSE_NEXT
 		st := h.state[token]
 		if st == nil {
-			st = &deadState{}
+			st = &deadState{arrival: h.passes + 1}
 			h.state[token] = st
 		}
 		st.seen = true
@@ -157,9 +179,15 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 		st.done = true
 		return nil
 	}
-	for ; st.rule < len(h.t.rules); st.rule, st.tries = st.rule+1, 0 {
-		r := &h.t.rules[st.rule]
-		if !r.fits(d) {
+	if st.tried == nil {
+		h.resumeIfReturned(d, st)
+	}
+	if now.Before(st.next) {
+		return nil
+	}
+	for i := range h.t.rules {
+		r := &h.t.rules[i]
+		if !r.fits(d) || st.tried.of(r) >= max(r.retry, 1) {
 			continue
 		}
 		if r.action == deadIgnore {
@@ -167,7 +195,7 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			st.done = true
 			return nil
 		}
-		rc, err := h.act(ctx, d, r)
+		rc, err := h.act(ctx, d, r, st)
 		if err != nil || rc == 0 {
 			st.done = true
 			return err
@@ -178,10 +206,10 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			st.next = now.Add(max(h.t.RetryInt, time.Second))
 			return nil
 		}
-		st.tries++
+		st.tried.add(r)
 		h.say(Undecided, "message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line,
-			int32(rc), rc.Name(), st.tries, r.retry)
-		if st.tries < r.retry {
+			int32(rc), rc.Name(), st.tried.of(r), r.retry)
+		if st.tried.of(r) < r.retry {
 			st.next = now.Add(h.t.RetryInt)
 			return nil
 		}
@@ -189,6 +217,21 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 	h.say(Left, "message %X left on the queue: no more rules match", d.md.MsgID[:])
 	st.done = true
 	return nil
+}
+
+// resumeIfReturned gives a message that has come back its earlier attempts.
+func (h *deadHandler) resumeIfReturned(d *deadMessage, st *deadState) {
+	earlier, returned := h.departed.take(h.departed.fingerprint(d, d.dlh.DestQName), st.arrival)
+	if !returned {
+		return
+	}
+	st.tried = earlier.tried
+	last := st.tried[len(st.tried)-1]
+	h.say(Undecided, "message %X came back with reason %d after the action at line %d, attempt %d of %d", d.md.MsgID[:], d.dlh.Reason,
+		last.rule.line, last.count, last.rule.retry)
+	if last.count < last.rule.retry {
+		st.next = earlier.at.Add(h.t.RetryInt)
+	}
 }
 
 func takeApart(d *deadMessage) (mqi.MD, xmitq.DeadLetter, []byte, error) {
@@ -262,7 +305,7 @@ func (r *deadRule) target(d *deadMessage) (queue, qmgr string, ok bool) {
 
 // act takes the message under the cursor and puts it where the rule says, in one unit of work. The reason code says why
 // the message is still there; an error ends the handler.
-func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi.RC, error) {
+func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule, st *deadState) (mqi.RC, error) {
 	if _, err := mover.Get(ctx, h.c, h.in, removeUnderCursor); mover.Reason(err) == mqi.MQRC_NO_MSG_UNDER_CURSOR {
 		return 0, nil // somebody else took it
 	} else if err != nil {
@@ -284,6 +327,10 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi
 	}
 	if err := h.c.Commit(ctx); err != nil {
 		return 0, err
+	}
+	if ok && (r.action == deadRetry || r.noHeader) {
+		st.tried.add(r)
+		h.departed.add(h.departed.fingerprint(d, queue), departure{tried: st.tried, pass: h.passes, at: h.clock.Now()})
 	}
 	if ok {
 		outcome := Forwarded
