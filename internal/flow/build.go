@@ -59,7 +59,6 @@ func (f *flow) prepareWith(modules *library, found graph.Findings) *prepared {
 		}
 	}
 	f.needsBLOB = f.needsBLOB && !slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Type == "RESETCD" })
-	f.lacksWire = len(f.graph.CutOffNodes()) > 0
 	f.markFanInInputs()
 	f.checkInputs(&found)
 	f.checkReplyQueues(&found)
@@ -71,7 +70,7 @@ func (f *flow) prepareWith(modules *library, found graph.Findings) *prepared {
 
 // checkAgainst is for a flow that is to start. It looks for dead ends, and for conflicts with the other flows that run.
 func (p *prepared) checkAgainst(others []*flow) {
-	p.found = append(p.found, p.graph.CheckDeadEnds()...)
+	p.found = append(p.found, p.graph.CheckDeadEnds(!p.engine.missesWire(p.graph))...)
 	p.checkPaths(&p.found, others)
 	p.checkAggregateNames(&p.found, others)
 }

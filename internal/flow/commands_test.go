@@ -26,7 +26,9 @@ func TestDefinitions(t *testing.T) {
 		} {
 			r.rejects(command, reason)
 		}
-		r.mqsc("DELETE FNODE(C) FLOW(FO); DELETE FWIRE(FO) FROM(CTL) TO(B); ALTER FNODE(AR) FLOW(FO) FOLDER(Z); START FLOW(FO)")
+		r.mqsc("DELETE FNODE(C) FLOW(FO); DELETE FWIRE(FO) FROM(CTL) TO(B); ALTER FNODE(AR) FLOW(FO) FOLDER(Z)")
+		r.rejects("START FLOW(FO)", "no wire leads from an input to B, BQ, CQ")
+		r.mqsc("DELETE FNODE(BQ) FLOW(FO); DELETE FNODE(CQ) FLOW(FO); START FLOW(FO)")
 		r.start()
 		r.reply("A")
 		r.want("O.OUT", "Z=a")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,6 +57,8 @@ func newProgram(n *node, module *esql.Module) *program {
 		name, value, _ := strings.Cut(item, "=")
 		p.external[name] = value
 	}
+	onward := slices.ContainsFunc([]string{"OUT", "OUT1", "OUT2", "OUT3", "OUT4"}, n.wired)
+	n.fillsCache = module != nil && module.UsesShared() && !onward
 	return p
 }
 
@@ -75,7 +78,11 @@ func (p *program) handle(w *worker, a assembly) error {
 	case p.module.Kind == esql.Filter:
 		return w.propagate(p.node, filterTerminals[outcome], a)
 	case outcome != esql.True:
-		w.dropped = w.dropped || !h.propagated
+		if !h.propagated {
+			w.drop()
+		}
+		return nil
+	case h.propagated && !p.node.wired("OUT"): // PROPAGATE has chosen the paths
 		return nil
 	}
 	return h.Propagate(esql.Propagation{Terminal: "OUT", Finalize: true,

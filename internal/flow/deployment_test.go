@@ -245,7 +245,8 @@ func TestDeploymentKeepsInputsWired(t *testing.T) {
 	scenario(t, "a browsing input", func(r *rig) {
 		const browsing = "IN MQINPUT QNAME(F.IN) BROWSE(YES); OUT MQOUTPUT QNAME(O.OUT); "
 		r.flow("F", browsing+"IN > OUT")
-		r.contains(r.deploy(flowScript("F", browsing), false), "reach no node", "Deployed")
+		r.contains(r.deploy(flowScript("F", browsing), false), "no wire leads from an input to OUT", "Nothing was changed")
+		r.contains(r.deploy(flowScript("F", "IN MQINPUT QNAME(F.IN) BROWSE(YES)"), false), "reach no node", "Deployed")
 	})
 	scenario(t, "a change after START FLOW", func(r *rig) {
 		r.flow("F", nodes+"IN > OUT")

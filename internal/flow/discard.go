@@ -1,13 +1,13 @@
 package flow
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Every way in which a flow drops a message is recorded here or in unprotected.go. docs/reference/message-loss.md lists them.
@@ -15,26 +15,45 @@ import (
 // pathEnds records how the paths of an input message, or of the result of an aggregation, have ended.
 type pathEnds struct {
 	accounted bool  // something was put or stored, or a discard was recorded
-	dropped   bool  // a FILTER node or RETURN FALSE has dropped the message
+	dropped   bool  // a FILTER node or RETURN FALSE has dropped the message, or it has only started a poll
 	looseNode *node // the first node at which a path has ended although nothing asked for that
 	terminal  string
-	getter    *node // the last MQGET node that has removed a message
 }
 
 // stranded reports whether the message would be lost only because a wire is missing.
 func (p *pathEnds) stranded() bool { return p.looseNode != nil && !p.accounted && !p.dropped }
 
+var errNoPlace = errors.New("cannot be dead-lettered")
+
 // endPath notes that a message has reached an unwired terminal.
 func (w *worker) endPath(n *node, terminal string) {
 	switch {
-	case n.Type == "FILTER" && !w.flow.lacksWire:
-		w.dropped = true
-	case n.Type == "TRACE" && !w.flow.lacksWire:
+	case n.Type == "FILTER":
+		w.drop()
+	case n.Type == "TRACE":
 	case n.Type == "FLOWORD" && (n.wired("FIRST") || n.wired("SECOND")):
-	case terminal == "NOMSG" && w.getter == n: // the end of a loop
-	case w.looseNode == nil:
-		w.looseNode, w.terminal = n, terminal
+	case n.Type == "COMPUTE" && terminal == "OUT" && (w.continues || n.fillsCache):
+	case terminal == "NOMSG" && n.loops:
+		w.dropped = true
+	case terminal == "NOMSG" && n.polls:
+		w.dropped = true
+		w.got.endLoosely(n, terminal)
+	default:
+		w.got.endLoosely(n, terminal)
+		if w.looseNode == nil {
+			w.looseNode, w.terminal = n, terminal
+		}
 	}
+}
+
+// drop notes that the flow has asked for a discard.
+func (w *worker) drop() {
+	w.dropped = true
+	w.got.settle()
+}
+
+func notWired(terminal string) string {
+	return "the " + terminal + " terminal is not wired; to discard such messages, wire it to a TRACE node"
 }
 
 // discardOnCommit records messages that are gone if the unit of work commits.
@@ -54,13 +73,8 @@ func (w *worker) account(source string, messages ...aggr.Reply) error {
 		w.session.discardOnCommit(discard.FlowNoOutput, len(messages))
 		return nil
 	}
-	if w.getter != nil { // only a backout can return the messages that it has removed
-		return w.raise(w.looseNode,
-			fmt.Errorf("the %s terminal is not wired, so the message that node %s got would be lost", w.terminal, w.getter.Name))
-	}
-	why := "the " + w.terminal + " terminal is not wired; to discard such messages, wire it to a TRACE node"
 	for _, m := range messages {
-		if err := w.moveUnsent(w.looseNode, unprotected{Reply: m, source: source}, discard.FlowUnwired, why); err != nil {
+		if err := w.moveUnsent(w.looseNode, unprotected{Reply: m, source: source}, discard.FlowUnwired, notWired(w.terminal)); err != nil {
 			return err
 		}
 	}
@@ -83,14 +97,13 @@ func (w *worker) accountAbandoned() error {
 	return nil
 }
 
-// moveUnsent sets a message aside in the invocation's unit of work, and logs why.
+// moveUnsent sets a message aside in the invocation's unit of work, and logs why. A refusal is an outage, so that the message
+// does not become poison while it waits.
 func (w *worker) moveUnsent(n *node, m unprotected, otherwise discard.Reason, why string) error {
 	queue, err := w.session.keepOrDiscard(m.source, m.Reply, otherwise)
 	if err != nil {
-		if mover.ClassOf(err).MustWait() {
-			w.outage = err
-		}
-		return w.raise(n, fmt.Errorf("message %X cannot be dead-lettered (%w), and %s", m.MD.MsgID[:], err, why))
+		w.outage = fmt.Errorf("message %X %w (%w), and %s", m.MD.MsgID[:], errNoPlace, err, why)
+		return w.raise(n, w.outage)
 	}
 	if queue != "" {
 		w.flow.logAs(msgWarning, zerolog.WarnLevel, n, "message %X is moved to %s, because %s", m.MD.MsgID[:], queue, why)
@@ -134,5 +147,6 @@ func (g *getter) setAside(w *worker, r *getRequest) {
 
 func (w *worker) replyDropped() {
 	w.accounted = true
+	w.got.settle()
 	w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowClientGone, Count: 1, Object: w.flow.graph.Name})
 }

@@ -72,7 +72,8 @@ type Engine struct {
 
 	running    context.Context // ends when Stop is called
 	end        context.CancelFunc
-	httpSwitch atomic.Pointer[httpSwitch] // of the latest deployment
+	spareNodes atomic.Pointer[map[string][]string] // by flow; nil after Autostart
+	httpSwitch atomic.Pointer[httpSwitch]          // of the latest deployment
 
 	storageMu invariants.Turn // held while storage queues are loaded
 
@@ -100,6 +101,7 @@ func New(o Options) *Engine {
 // Start implements qmgr.Component. It starts no flows, so that start-up scripts can still replace them; see Autostart.
 func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 	e.qm = m
+	e.noteSpareNodes()
 	var value string
 	if value, e.compat = e.opt.LookupEnv(compatVariable); e.compat {
 		m.Log().Info().Msgf("%s is %q: CONTROL wires of AGGRCTL nodes are used", compatVariable, value)
@@ -114,6 +116,7 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 func (e *Engine) Autostart(ctx context.Context) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
+	defer e.spareNodes.Store(nil)
 	for name := range e.startupEdits {
 		e.markFinished(name)
 	}

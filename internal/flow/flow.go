@@ -36,7 +36,6 @@ type flow struct {
 	httpUsers   []string
 	httpGroups  []string
 	needsBLOB   bool // a module would find nothing in a body of another domain
-	lacksWire   bool // no wire leads to some sending node, so no unwired terminal counts as deliberate
 	maxTime     time.Duration
 	clock       clock.Clock
 	log         zerolog.Logger

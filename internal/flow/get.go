@@ -23,7 +23,26 @@ var getSyncpoint = map[string]int32{
 }
 
 func newGetter(n *node) *getter {
-	return &getter{node: n, md: n.location("MQMDLOC"), result: n.location("RESLOC"), output: n.location("OUTLOC")}
+	g := &getter{node: n, md: n.location("MQMDLOC"), result: n.location("RESLOC"), output: n.location("OUTLOC")}
+	replacesBody := treeModes[n.Get("GENMODE")].root && g.output.Tree == "Root" && (n.Get("COPYMSG") != "ALL" || len(g.output.Path) == 0)
+	n.polls, n.loops = replacesBody && !n.Yes("BYCORID") && !n.Yes("BYMSGID"), leadsBack(n)
+	return g
+}
+
+// leadsBack reports whether the wires from a node's OUT terminal lead to that node.
+func leadsBack(n *node) bool {
+	seen := map[*node]bool{}
+	for pending := slices.Clone(n.wires["OUT"]); len(pending) > 0 && !seen[n]; pending = pending[1:] {
+		next := pending[0].target
+		if next == nil || seen[next] {
+			continue
+		}
+		seen[next] = true
+		for _, wires := range next.wires {
+			pending = append(pending, wires...)
+		}
+	}
+	return seen[n]
 }
 
 func (g *getter) handle(w *worker, a assembly) error {
@@ -66,18 +85,26 @@ func (g *getter) handle(w *worker, a assembly) error {
 		g.setAside(w, request)
 		return err
 	}
-	if !g.node.Yes("BROWSE") {
-		w.getter = g.node
-	}
+	before, continues := w.got, w.continues
+	w.continues = false // the second path would not have this message
 	if request.Warning != nil {
 		err = w.catch(g.node, "WARNING", a, request.Warning)
 	} else {
 		err = w.propagate(g.node, "OUT", a)
 	}
+	w.continues = continues
+	if err == nil && !g.node.Yes("BROWSE") && !g.ignoresMessage() {
+		return g.keepIfStranded(w, request, before)
+	}
 	if err != nil && g.stopWouldLose(w, request) {
 		g.setAside(w, request)
 	}
 	return err
+}
+
+// ignoresMessage reports whether GENMODE asks the node only to remove a message.
+func (g *getter) ignoresMessage() bool {
+	return g.node.Get("GENMODE") == "NONE" && g.output.Tree != "Environment"
 }
 
 // outsideSyncpoint reports whether the node has removed its message for good.

@@ -64,6 +64,9 @@ func (in *httpInput) process(w *worker, c *call, terminal string) {
 	in.flow.messagesIn.Add(1)
 	err := in.route(w, c, terminal)
 	if err == nil {
+		err = w.accountGot()
+	}
+	if err == nil {
 		err = w.commit()
 	}
 	if err == nil {

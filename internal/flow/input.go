@@ -217,6 +217,12 @@ func (r *reader) process(g *getRequest) {
 		}
 		err = r.route(g, consumed)
 	}
+	if err == nil && r.node.Yes("BROWSE") && w.accounted {
+		w.got.forget(g)
+	}
+	if err == nil {
+		err = w.accountGot()
+	}
 	if err == nil && !r.node.Yes("BROWSE") {
 		err = w.account(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
 	}
@@ -232,7 +238,8 @@ func (r *reader) process(g *getRequest) {
 		r.inGroup = false
 	}
 	if err != nil && !consumed {
-		r.postponing = w.outage == errCongested || r.flow.engine.isDiskFull(err) || isMemoryAlarm(err) || isMemoryAlarm(w.outage)
+		r.postponing = w.outage == errCongested || r.flow.engine.isDiskFull(err) || isMemoryAlarm(err) || isMemoryAlarm(w.outage) ||
+			errors.Is(w.outage, errNoPlace)
 		if r.postponing {
 			r.postponed.Add(1)
 		}

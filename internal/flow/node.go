@@ -41,6 +41,11 @@ type node struct {
 	in, control handler
 	wires       map[string][]*wire // by output terminal
 
+	// What an unwired terminal means; see endPath.
+	loops      bool // an MQGET node whose OUT terminal leads back to it
+	polls      bool // an MQGET node that uses nothing of its input message
+	fillsCache bool // a COMPUTE node that uses SHARED variables and ends its path
+
 	messages, exceptions, nanos atomic.Int64
 }
 

@@ -77,6 +77,7 @@ func (w *worker) outgoing(root *esql.Node) (message.Message, error) {
 func (w *worker) sent() {
 	w.flow.messagesOut.Add(1)
 	w.accounted = true
+	w.got.settle()
 	w.hadEffect = true
 }
 

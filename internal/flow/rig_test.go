@@ -50,6 +50,7 @@ type rig struct {
 	log, trace buffer
 	changes    *changelog.Log // may be nil
 	alarm      alarm.Alarm
+	startup    string // a script that runs before the flows start
 }
 
 // reusable is a memory store that survives a restart of its queue manager.
@@ -126,6 +127,9 @@ func (r *rig) open() {
 	r.qm, err = qmgr.Open(r.options())
 	r.check(err)
 	r.check(r.qm.Start(r.Context()))
+	if r.startup != "" {
+		r.mqsc(r.startup)
+	}
 	r.engine.Autostart(r.Context())
 	r.conn, err = r.qm.Connect(r.Context(), r.user, qmgr.ConnectOptions{})
 	r.check(err)

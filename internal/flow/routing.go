@@ -33,7 +33,11 @@ func (n *node) throw(*worker, assembly) error {
 }
 
 func (n *node) flowOrder(w *worker, a assembly) error {
-	if err := w.propagate(n, "FIRST", a); err != nil {
+	outer := w.continues
+	w.continues = outer || n.wired("SECOND")
+	err := w.propagate(n, "FIRST", a)
+	w.continues = outer
+	if err != nil {
 		return err
 	}
 	return w.propagate(n, "SECOND", a)

@@ -104,6 +104,9 @@ func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
 		}
 	}
 	if err == nil {
+		err = w.accountGot()
+	}
+	if err == nil {
 		err = f.account(w, outcome)
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -67,6 +68,7 @@ func (ed *editor) markUnfinished() {
 		edits = ed.startupEdits
 	}
 	if edits == nil && ed.isPart() {
+		ed.singleEdits[ed.owner] = true
 		return
 	}
 	m, _ := ed.markOf(ed.owner)
@@ -99,11 +101,16 @@ func (e *Engine) BeginScript(ctx context.Context) (_ context.Context, finished f
 }
 
 // markFinished does nothing once the queue manager is ending, because it then refuses the rest of a script.
+// A flow that misses a wire gets an empty mark; see cutoff.go.
 func (e *Engine) markFinished(flow string) {
-	if _, found := e.markOf(flow); !found || !e.qm.Serving() {
+	entry := qmgr.StateEntry{Table: store.TableFlows, Key: markKey(flow)}
+	if e.storedFlowMissesWire(flow) {
+		entry.Value = mark{}.encode()
+	}
+	if _, found := e.markOf(flow); !found && entry.Value == nil || !e.qm.Serving() {
 		return
 	}
-	err := e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(flow)}).Wait(context.Background())
+	err := e.qm.SubmitState(entry).Wait(context.Background())
 	if err != nil {
 		e.qm.Log().Error().Err(err).Msgf("flow %s may need START FLOW after the next restart", flow)
 	}
@@ -115,12 +122,16 @@ func (e *Engine) finishSingleEdits() {
 	for name := range e.singleEdits {
 		m, found := e.markOf(name)
 		d := e.definition(graph.ClassFlow, name)
-		if !found || d == nil || m.inScript {
+		if d == nil || m.inScript {
 			continue
 		}
 		g := e.newFlow(d).graph
+		if e.missesWire(g) {
+			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name), Value: m.encode()})
+			continue
+		}
 		discards := g.HasDeadEnd() || len(g.SpareNodes()) > 0 || m.timeouts && !slices.ContainsFunc(g.Wires, takesTimeouts)
-		if len(g.Wires) >= m.wires || !discards {
+		if found && (len(g.Wires) >= m.wires || !discards) {
 			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name)}) // closing the store writes it
 		}
 	}
@@ -139,8 +150,13 @@ func (e *Engine) isUnfinished(d *objdef.Def) bool {
 // holdBack records a failed start.
 func (e *Engine) holdBack(d *objdef.Def) {
 	var found graph.Findings
-	found.Errorf("", "its definition was interrupted; run its script again, or use START FLOW if it is complete")
 	f := e.newFlow(d)
+	if e.missesWire(f.graph) {
+		found.Errorf("", "its definition was interrupted or lacks a wire: none leads from an input to %.500s",
+			strings.Join(f.graph.CutOffNodes(), ", "))
+	} else {
+		found.Errorf("", "its definition was interrupted; run its script again, or use START FLOW if it is complete")
+	}
 	f.record(found)
 	e.remember(f)
 }

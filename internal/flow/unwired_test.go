@@ -73,6 +73,9 @@ const errorsOnly = "IN MQINPUT QNAME(F.IN); ERR MQOUTPUT QNAME(O.CATCH.IN); TRY 
 
 func pathModules(r *rig) {
 	r.module("FILTER", "YES", "")
+	r.module("COMPUTE", "TWICE", "PROPAGATE TO TERMINAL 'out1';")
+	cache := moduleScript("COMPUTE", "CACHE", "SET seen = 1;")
+	r.mqsc(strings.Replace(cache, "CREATE FUNCTION", "DECLARE seen SHARED INTEGER; CREATE FUNCTION", 1))
 	r.module("COMPUTE", "DROP", "RETURN FALSE;")
 	r.module("COMPUTE", "ROUTE", "PROPAGATE TO TERMINAL 'out1'; RETURN FALSE;")
 }
@@ -80,14 +83,14 @@ func pathModules(r *rig) {
 func TestUnwiredTerminalLosesNoMessage(t *testing.T) {
 	t.Parallel()
 	for name, items := range map[string]string{
-		"TRY":                      "",
-		"OUT of COMPUTE":           "N COMPUTE MODULE(Copy); TRY.TRY > N",
-		"PROPAGATE":                "N COMPUTE MODULE(ROUTE); TRY.TRY > N",
-		"NOMSG":                    "N MQGET QNAME(HELD) WAITINT(0); TRY.TRY > N; N > ERR",
-		"after a FILTER":           "N FILTER MODULE(YES); P PASSTHRU; TRY.TRY > N; N.TRUE > P",
-		"beside a TRACE":           "T TRACE; P PASSTHRU; TRY.TRY > T; TRY.TRY > P",
-		"an error path":            "BOOM THROW; N TRYCATCH; P PASSTHRU; TRY.TRY > N; N.TRY > BOOM; N.CATCH > P",
-		"FILTER, with a lost wire": "N FILTER MODULE(YES); OUT MQOUTPUT QNAME(O.OUT); TRY.TRY > N; N.FALSE > ERR",
+		"TRY":                     "",
+		"OUT of COMPUTE":          "N COMPUTE MODULE(Copy); TRY.TRY > N",
+		"PROPAGATE":               "N COMPUTE MODULE(ROUTE); TRY.TRY > N",
+		"NOMSG":                   "N MQGET QNAME(HELD) WAITINT(0) BYCORID(YES); TRY.TRY > N; N > ERR",
+		"after a FILTER":          "N FILTER MODULE(YES); P PASSTHRU; TRY.TRY > N; N.TRUE > P",
+		"beside a TRACE":          "T TRACE; P PASSTHRU; TRY.TRY > T; TRY.TRY > P",
+		"an error path":           "BOOM THROW; N TRYCATCH; P PASSTHRU; TRY.TRY > N; N.TRY > BOOM; N.CATCH > P",
+		"a lookup into the input": "N MQGET QNAME(HELD) WAITINT(0) GENMODE(LOCENV) OUTLOC('OutputLocalEnvironment.a'); TRY.TRY > N",
 	} {
 		scenario(t, name, func(r *rig) {
 			pathModules(r)
@@ -103,12 +106,6 @@ func TestUnwiredTerminalLosesNoMessage(t *testing.T) {
 	scenario(t, "BOQNAME comes first", func(r *rig) {
 		r.flow("F", errorsOnly)
 		r.want("BO", r.start().body)
-	})
-	scenario(t, "what an MQGET node has got returns to its queue", func(r *rig) {
-		r.put("HELD", "got")
-		r.flow("F", errorsOnly, "N MQGET QNAME(HELD) WAITINT(0); TRY.TRY > N")
-		r.want("BO", r.start().body)
-		r.want("HELD", "got")
 	})
 	scenario(t, "without room only a nonpersistent message is discarded", func(r *rig) {
 		r.mqsc(noDeadq + "; ALTER QLOCAL(" + lastResort + ") MAXDEPTH(0)")
@@ -133,11 +130,17 @@ func TestUnwiredTerminalLosesNoMessage(t *testing.T) {
 func TestDeliberateEndsStillDiscard(t *testing.T) {
 	t.Parallel()
 	for name, items := range map[string]string{
-		"FILTER":                     "N FILTER MODULE(YES); TRY.TRY > N",
-		"RETURN FALSE":               "N COMPUTE MODULE(DROP); TRY.TRY > N",
-		"TRACE":                      "N TRACE TRDEST(NONE); TRY.TRY > N",
-		"FILTER after a side effect": "O FLOWORD; C COMPUTE MODULE(Copy); N FILTER MODULE(YES); TRY.TRY > O; O.FIRST > C; O.SECOND > N",
-		"a loop that traces a queue": "N MQGET QNAME(HELD) WAITINT(0); T TRACE; TRY.TRY > N > T > N",
+		"FILTER":                      "N FILTER MODULE(YES); TRY.TRY > N",
+		"RETURN FALSE":                "N COMPUTE MODULE(DROP); TRY.TRY > N",
+		"TRACE":                       "N TRACE TRDEST(NONE); TRY.TRY > N",
+		"FILTER after a side effect":  "O FLOWORD; C COMPUTE MODULE(Copy); N FILTER MODULE(YES); TRY.TRY > O; O.FIRST > C; O.SECOND > N",
+		"an idle loop":                "N MQGET QNAME(GATE) WAITINT(0) BYCORID(YES); TRY.TRY > N > ERR > N",
+		"an idle poll":                "N MQGET QNAME(GATE) WAITINT(0); TRY.TRY > N > ERR",
+		"a loop that empties a queue": "N MQGET QNAME(HELD) WAITINT(0); TRY.TRY > N > N",
+		"TRACE after a side effect":   "O FLOWORD; C COMPUTE MODULE(Copy); N TRACE; TRY.TRY > O; O.FIRST > C; O.SECOND > N",
+		"PROPAGATE and RETURN TRUE":   "N COMPUTE MODULE(TWICE); T TRACE; TRY.TRY > N; N.OUT1 > T",
+		"a cache":                     "N COMPUTE MODULE(CACHE); TRY.TRY > N",
+		"a loop that traces a queue":  "N MQGET QNAME(HELD) WAITINT(0); T TRACE; TRY.TRY > N > T > N",
 	} {
 		scenario(t, name, func(r *rig) {
 			pathModules(r)

@@ -52,6 +52,8 @@ type worker struct {
 // invocation is the state of a worker for one input message.
 type invocation struct {
 	pathEnds
+	got                       gotMessages
+	continues                 bool // the current path is the first of a FLOWORD node that has a second
 	transactional, persistent bool
 	source                    string        // input queue
 	traceContext              trace.Context // of the input
@@ -144,6 +146,7 @@ func (w *worker) commit() error {
 func (w *worker) backout(cause error) (counted bool) {
 	counted = w.flow.abort.Err() == nil && w.lockErr == nil && w.outage == nil && !storageUnavailable(w.session.tx.Err())
 	w.session.backout(counted)
+	w.releaseGot()
 	w.sendReplies(false)
 	w.flow.backouts.Add(1)
 	w.dispose(cause, !counted || w.overLimit || mover.ClassOf(cause).MustWait())
@@ -160,6 +163,7 @@ func (w *worker) aggregate(b *binding, change func(aggr.Aggregator)) error {
 	defer w.waiting()()
 	if w.transactional {
 		change(b.in(w.session))
+		w.got.settle()
 		return w.session.tx.Err()
 	}
 	err := w.outlast(func() error {
@@ -175,6 +179,7 @@ func (w *worker) aggregate(b *binding, change func(aggr.Aggregator)) error {
 		return err
 	}
 	w.hadEffect = true
+	w.got.settle()
 	return nil
 }
 

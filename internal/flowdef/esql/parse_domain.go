@@ -73,6 +73,9 @@ func (p *parser) noteBody(f *path) {
 	}
 }
 
+// UsesShared reports whether the module uses SHARED variables or BEGIN ATOMIC.
+func (m *Module) UsesShared() bool { return m.shared }
+
 // NeedsBLOB reports whether the module treats its input, or a copy of it, as a BLOB and reads it in no other domain.
 func (m *Module) NeedsBLOB() bool {
 	return m.bodies&(usesBytes|usesTree) == usesBytes || m.bodies == copiesMessage|namesBLOB

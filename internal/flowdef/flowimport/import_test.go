@@ -150,6 +150,17 @@ func TestFlowThatSendsNothingIsImportedWithAWarning(t *testing.T) {
 	wantAll(t, r.Script(), "DEFINE FLOW('F')")
 }
 
+func TestSpareOutputIsLeftOut(t *testing.T) {
+	inFolder(t, tree{"F.msgflow": flowXML(input, node("MQOutput", "out", `queueName="OUT"`), wire("in", "out"),
+		node("MQOutput", "spare", `queueName="SPARE"`))})
+	r, err := Import(".")
+	must(t, err)
+	wantAll(t, r.Problems, "warning: node spare is left out")
+	if script := r.Script(); strings.Contains(script, "FNODE('spare')") || !strings.Contains(script, "FNODE('out')") {
+		t.Error(script)
+	}
+}
+
 func TestBarOverridesApply(t *testing.T) {
 	overrides := "<Broker>"
 	for uri, value := range (tree{"F#in.queueName": "PROD.IN", "F#a.q": "PROD.A", "Outer#q": "PROD.B", "F#rate": "9",

@@ -160,7 +160,8 @@ func TestWebAndHeaderNodesAreImported(t *testing.T) {
 		node("WSInput", "in", `URLSpecifier="a/*" timeoutForClient="30" messageDomainProperty="JSON"`), node("WSReply", "out", ""),
 		strings.Replace(node("HTTPHeader", "h", `httpInputHeader="DeleteHeader" httpReplyHeader="Add"`), "</", `<replyTable name="X-A" value="1"/></`, 1),
 		node("MQHeader", "q", `mqmdAAAOptions="Modify header" mqmdFormat="MQFMT_STRING" mqmdExpiry="Inherit"`),
-		node("ResetContentDescriptor", "r", `messageDomain="XMLNSC" resetMessageDomain="true"`), node("Publication", "p", `subscriptionPoint="T"`))})
+		node("ResetContentDescriptor", "r", `messageDomain="XMLNSC" resetMessageDomain="true"`),
+		node("Publication", "p", `subscriptionPoint="T"`), wire("in", "out"), wire("in", "p"))})
 	for _, want := range []string{"URLPATH('/a/*')", "CLNTWAIT(30)", "DELHDR('HTTPInputHeader')", "ADDHDR('HTTPReplyHeader')", "SETHDR('HTTPReplyHeader.X-A=1')",
 		"SETHDR('MQMD.Format=MQFMT_STRING')", "NTYPE(RESETCD) DOMAIN(XMLNSC)", "TOPICOBJ('T')"} {
 		if !strings.Contains(r.Script(), want) || len(r.Problems) > 0 {

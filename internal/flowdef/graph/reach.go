@@ -72,16 +72,41 @@ func (g *Graph) SpareNodes() (names []string) {
 	return names
 }
 
-// CutOffNodes returns the spare nodes that send, or that lead to a node that does. They show that a wire is missing.
-func (g *Graph) CutOffNodes() []string {
-	sending := map[string]bool{}
+// Reachable returns the names of the nodes that a message can get to. An AGGREPLY node needs a wire, unless the flow has no input.
+func (g *Graph) Reachable() map[string]bool {
+	next, reached := map[string][]string{}, map[string]bool{}
+	for _, w := range g.Wires {
+		next[w.From] = append(next[w.From], w.To)
+	}
+	var pending []string
+	hasInput := slices.ContainsFunc(g.Nodes, Node.IsInput)
+	for _, n := range g.Nodes {
+		if n.IsInput() || n.Type == "LABEL" || n.Type == "AGGREPLY" && !hasInput {
+			pending = append(pending, n.Name)
+		}
+	}
+	for ; len(pending) > 0; pending = pending[1:] {
+		if name := pending[0]; !reached[name] {
+			reached[name], pending = true, append(pending, next[name]...)
+		}
+	}
+	return reached
+}
+
+// CutOffNodes returns the sorted names of the nodes that no message can get to, and that send or lead to a node that does.
+// They show that a wire is missing.
+func (g *Graph) CutOffNodes() (names []string) {
+	sending, reachable := map[string]bool{}, g.Reachable()
 	for terminal, reach := range g.Reaches() {
 		sending[terminal.Node] = sending[terminal.Node] || reach == Sender
 	}
 	for _, n := range g.Nodes {
-		sending[n.Name] = sending[n.Name] || n.Sends()
+		if !reachable[n.Name] && (n.Sends() || sending[n.Name]) {
+			names = append(names, n.Name)
+		}
 	}
-	return slices.DeleteFunc(g.SpareNodes(), func(name string) bool { return !sending[name] })
+	slices.Sort(names)
+	return names
 }
 
 // HasDeadEnd reports whether an input reaches no sending node. A side path is enough, unless a spare node suggests a missing wire.

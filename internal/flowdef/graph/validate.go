@@ -187,23 +187,26 @@ func (g *Graph) checkUnique(found *Findings, ntype, key string) {
 	}
 }
 
-// CheckDeadEnds has an error for each input whose messages cannot be sent. Such a flow can be defined, but not started.
-// A path to a TRACE or THROW node, or one that sends only errors, counts as deliberate unless a wire is evidently missing.
-// So does any path beside an input that sends, because it may serve that one, as by filling a cache.
-func (g *Graph) CheckDeadEnds() (found Findings) {
+// CheckDeadEnds has an error for cut-off nodes, unless they are known to be spare, and for each input whose messages cannot be sent.
+// Such a flow can be defined, but not started. A path to a TRACE or THROW node, or one that sends only errors, counts as deliberate
+// unless nodes are cut off. Any path beside an input that sends does, because it may serve that one, as by filling a cache.
+func (g *Graph) CheckDeadEnds(spare bool) (found Findings) {
 	reaches, cutOff, wired := g.Reaches(), g.CutOffNodes(), map[string]bool{}
 	for _, w := range g.Wires {
 		wired[w.From] = wired[w.From] || w.FromTerm == "OUT"
 	}
 	reachOf := func(n Node) Reach { return reaches[Terminal{n.Name, "OUT"}] }
 	someInputSends := slices.ContainsFunc(g.Nodes, func(n Node) bool { return n.IsInput() && reachOf(n) == Sender })
-	advice := "add the missing wire, or end the path at a TRACE node to discard them"
-	if len(cutOff) > 0 {
-		advice = fmt.Sprintf("no wire leads to %.500s", strings.Join(cutOff, ", "))
-		found.Infof("", "%s, so unwired FILTER and TRACE terminals do not discard messages", advice)
+	const advice = "add the missing wire, or end the path at a TRACE node to discard them"
+	switch names := strings.Join(cutOff, ", "); {
+	case len(cutOff) == 0:
+	case spare:
+		found.Warnf("UNWIRED", "", "no wire leads from an input to %.500s; wire or delete these nodes, or the next START FLOW fails", names)
+	default:
+		found.Errorf("", "no wire leads from an input to %.500s; add the missing wire, or delete these nodes", names)
 	}
 	for _, n := range g.Nodes {
-		deliberate := len(cutOff) == 0 && (reachOf(n) == SidePath || wired[n.Name] && someInputSends)
+		deliberate := len(cutOff) == 0 && reachOf(n) == SidePath || wired[n.Name] && someInputSends
 		if n.Type == "MQINPUT" && !n.Yes("BROWSE") && reachOf(n) != Sender && !deliberate {
 			found.Errorf(n.Name, "messages from %s would reach no node that sends them; %s", n.Get("QNAME"), advice)
 		}
