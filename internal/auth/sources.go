@@ -32,6 +32,12 @@ var (
 	ErrNoEntry = errors.New("the directory has no such user")
 )
 
+// KnownUserError is the failure of a login whose name the directory has.
+type KnownUserError struct{ Err error }
+
+func (e KnownUserError) Error() string { return e.Err.Error() }
+func (e KnownUserError) Unwrap() error { return e.Err }
+
 // Entry is a user of an LDAP directory.
 type Entry struct {
 	User, DN string

@@ -81,7 +81,7 @@ func TestRefusalsAreExact(t *testing.T) {
 	if s := r.log.take(); !strings.Contains(s, "tokens need TLS") || strings.Contains(s, "canary") {
 		t.Error(s)
 	}
-	for user, want := range map[string]string{"nosuch": "there is no user nosuch in the password file", "app": "the password of user app is wrong"} {
+	for user, want := range map[string]string{"nosuch": "there is no such user in the password file", "app": "the password of user app is wrong"} {
 		_, err := r.m.access.AdmitClient(ended, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
 			Credentials: access.Credentials{Given: true, User: user, Password: "wrong again"}})
 		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)

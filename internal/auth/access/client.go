@@ -85,9 +85,12 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 		Query:   auth.Query{Channel: a.Channel, Addr: auth.ParseIP(a.Addr), User: a.User},
 		MCAUser: ctl.host.MCAUser(a.Channel), Given: a.Given, Who: a.Credentials.User,
 	}
-	at.Verify = func() (err error) {
-		at.Who, err = ctl.verifyClient(ctx, conn, a)
-		return err
+	var loginErr error
+	nameIsProven := false
+	at.Verify = func() error {
+		at.Who, loginErr = ctl.verifyClient(ctx, conn, a)
+		nameIsProven = loginErr == nil && !a.IsToken
+		return loginErr
 	}
 	if a.Peer != nil {
 		at.Peer, at.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
@@ -108,7 +111,14 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 	if ctl.hasChanged(conn, a.Credentials.User, o.User) {
 		return ctl.AdmitClient(ctx, a)
 	}
+	forLog := func() (*ClientAttempt, *auth.Outcome) {
+		if !a.Given || nameIsProven {
+			return a, &o
+		}
+		return withLoginName(*a, o, conn.ShownName(a.Credentials.User, loginErr))
+	}
 	for _, w := range o.Warn {
+		a, o := forLog()
 		ctl.blockedEvent(a, stageQualifier[w.Stage], o.User, true)
 		ctl.refusalLog(a, stageMessage[w.Stage], o.User, true).Str("by", w.Why).
 			Msgf("client at %s on channel %s would be refused by %s", a.Addr, a.Channel, w.Why)
@@ -123,11 +133,23 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 		}
 		o.Refused, o.Why, o.Unavailable = auth.StagePassword, err.Error(), errors.Is(err, auth.ErrUnavailable)
 	}
-	ctl.refusedClient(a, &o)
+	ctl.refusedClient(forLog())
 	if o.Wrong {
 		ctl.failDelay(ctx, conn.Delay)
 	}
 	return auth.Identity{}, ctl.connectError(&o)
+}
+
+// withLoginName replaces the login name, also as the asserted user, which it is in AMQP, MQTT and Java's compatibility mode.
+func withLoginName(a ClientAttempt, o auth.Outcome, name string) (*ClientAttempt, *auth.Outcome) {
+	if a.User == a.Credentials.User {
+		a.User = name
+	}
+	if o.User == a.Credentials.User && !o.Proven {
+		o.User = name
+	}
+	a.Credentials.User = name
+	return &a, &o
 }
 
 // checkAssertedUser refuses a client that only asserts the name of a user who has a password.
@@ -244,8 +266,8 @@ func (ctl *Control) verifyClient(ctx context.Context, s *loginSources, a *Client
 	case a.Unreadable && a.IsToken:
 		return "", errors.New("the token was protected by an unsupported algorithm: tokens need TLS")
 	case a.Unreadable:
-		return "", fmt.Errorf("the password of user %s is wrong (it was protected by an unsupported algorithm: use TLS, or allow "+
-			"plaintext passwords; see docs/security.md)", a.Credentials.User)
+		return "", errors.New("the password is wrong (it was protected by an unsupported algorithm: use TLS, or allow " +
+			"plaintext passwords; see docs/security.md)")
 	}
 	return ctl.verifyConnection(ctx, s, a.Credentials)
 }

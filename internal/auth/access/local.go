@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +16,12 @@ import (
 func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
 	conn, proven := ctl.sources(), ""
 	c.OwnAccount = id.Admin && id.UID >= 0 && c.User == id.User
-	verify := func() (user string, err error) {
-		if user, err = ctl.verifyConnection(ctx, conn, c); err == nil {
+	var loginErr error
+	verify := func() (user string, _ error) {
+		if user, loginErr = ctl.verifyConnection(ctx, conn, c); loginErr == nil {
 			proven = user
 		}
-		return user, err
+		return user, loginErr
 	}
 	account := func(user string) auth.Account {
 		a, _ := conn.QuickAccount(ctx, user) // the directory logs its failures
@@ -43,7 +45,7 @@ func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credenti
 	}
 	user := id.User
 	if c.Given {
-		user = c.User
+		user = cmp.Or(proven, conn.ShownName(c.User, loginErr))
 	}
 	ctl.countRefusal("", "a local application", user, &o)
 	ctl.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).

@@ -134,6 +134,11 @@ func (ctl *Control) Verify(ctx context.Context, c Credentials) (Login, error) {
 	return user, err
 }
 
+// ShownName returns what logs and events may say of a login name. failure is the result of Verify, or nil if that was not called.
+func (ctl *Control) ShownName(name string, failure error) string {
+	return ctl.sources().ShownName(name, failure)
+}
+
 // hasChanged reports whether the password file's entry of one of the users differs from that in s. A login can wait long for its
 // check, and must then start again. Each repetition needs another change of the same user.
 func (ctl *Control) hasChanged(s *loginSources, users ...string) bool {

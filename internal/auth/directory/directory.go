@@ -93,11 +93,13 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 	}
 	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout) // includes rereadRefused
 	defer cancel()
+	exists := false
 	err = d.withSession(ctx, forLogin, d.slots, func(s *session) error {
 		found, err := s.findLogin(login)
 		if err != nil {
 			return err
 		}
+		exists = true
 		if err := s.checkPassword(found.DN, password); err != nil {
 			return err
 		}
@@ -123,6 +125,9 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 		d.noteLogin(login, entry.User)
 	} else if !errors.Is(err, auth.ErrUnavailable) {
 		d.rereadRefused(ctx, login)
+	}
+	if err != nil && exists {
+		err = auth.KnownUserError{Err: err}
 	}
 	return entry, err
 }

@@ -2,6 +2,7 @@ package login
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,11 +37,9 @@ func (s *Sources) verifySystem(ctx context.Context, c Credentials) (Login, error
 }
 
 func (s *Sources) systemLogin(user string, mayAdminister bool) (Login, error) {
-	if err := auth.ValidUser(user); err != nil {
-		return Login{}, err
-	}
-	if err := auth.CheckExternalUser(user); err != nil {
-		return Login{}, err
+	if auth.ValidUser(user) != nil || auth.CheckExternalUser(user) != nil { // their errors quote the name
+		return Login{}, fmt.Errorf("the user name is not valid: it can have at most %d letters, digits and . _ - @ $, and cannot be %s",
+			auth.MaxUser, auth.UnknownUser)
 	}
 	// Some PAM modules ignore the case of a name, or a domain after it.
 	plain, _, _ := strings.Cut(strings.ToLower(user), "@")
@@ -48,8 +47,8 @@ func (s *Sources) systemLogin(user string, mayAdminister bool) (Login, error) {
 		return Login{}, fmt.Errorf("user %s is in the password file, and must log in under exactly that name", plain)
 	}
 	if !mayAdminister && (s.privileged(user) || s.privileged(plain)) {
-		return Login{}, fmt.Errorf("user %s has an administrator's authority, so its operating system password counts only with "+
-			"PasswordSocketAdmins=YES in the Security stanza of qm.ini", user)
+		return Login{}, errors.New("the user has an administrator's authority, so its operating system password counts only with " +
+			"PasswordSocketAdmins=YES in the Security stanza of qm.ini")
 	}
 	return Login{User: user, version: systemVersion, refresh: s.Refresh}, nil
 }

@@ -27,7 +27,24 @@ type Login struct {
 	refresh uint64 // Sources.Refresh, for an operating system user
 }
 
-// Verify checks credentials. The error is for the log, not for the peer.
+// hiddenName stands for a login name that may be a password.
+const hiddenName = "(unknown name)"
+
+// ShownName returns what logs and events may say of a login name. A name that no user is known to have may be a password that was
+// typed into the wrong field. failure is the result of Verify, or nil if that was not called.
+func (s *Sources) ShownName(name string, failure error) string {
+	_, inFile := s.Users.Find(name)
+	_, inDirectory := errors.AsType[auth.KnownUserError](failure)
+	if name == "" || inFile || inDirectory {
+		return name
+	}
+	if account := s.LocalAccount(name); account.Admin || len(account.Groups) > 0 {
+		return name
+	}
+	return hiddenName
+}
+
+// Verify checks credentials. The error is for the log, not for the peer. It quotes only a name that exists.
 func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 	switch {
 	case c.IsToken:
@@ -37,7 +54,10 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
-		return directoryLogin(entry), s.checkDirectoryUser(entry.User, c.OwnAccount && entry.User == c.User)
+		if err := s.checkDirectoryUser(entry.User, c.OwnAccount && entry.User == c.User); err != nil {
+			return Login{}, auth.KnownUserError{Err: err}
+		}
+		return directoryLogin(entry), nil
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	case s.IsSystemUser(c.User):
@@ -65,7 +85,7 @@ func fileLogin(users *auth.Users, name string) (Login, error) {
 	if user, ok := users.Find(name); ok {
 		return Login{User: name, version: user.Version()}, nil
 	}
-	return Login{}, fmt.Errorf("there is no user %.64s in the password file (qmgrd user list)", name)
+	return Login{}, errors.New("there is no such user in the password file (qmgrd user list)")
 }
 
 func (s *Sources) verifyToken(ctx context.Context, token string) (Login, error) {

@@ -60,7 +60,7 @@ func (c *Client) Check(ctx context.Context, user, password string) error {
 	case "OK":
 		return nil
 	case "NO":
-		return fmt.Errorf("saslauthd refuses user %s: the password is wrong, or the account is unknown, locked or expired", user)
+		return errors.New("saslauthd refuses the login: the password is wrong, or the account is unknown, locked or expired")
 	}
 	return outage{c.socket, errors.New("its reply begins with neither OK nor NO")} // not quoted: it could be an echo of the password
 }

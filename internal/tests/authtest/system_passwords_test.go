@@ -77,7 +77,7 @@ func TestSystemPasswords(t *testing.T) {
 	r.Restart()
 
 	r.admits(as("shop"))
-	r.denies(mq.Options{User: "shop", Password: "wrong"}, "saslauthd refuses user shop")
+	r.denies(mq.Options{User: "shop", Password: "wrong"}, "saslauthd refuses the login")
 	r.denies(as("stranger"), "lacks CONNECT")
 	r.post(201, r.browser(), "shop", ordersPath, "over HTTPS")
 	r.local("shop", "GET", loginPath, "")

@@ -76,7 +76,7 @@ func (s *Service) checkPassword(w http.ResponseWriter, r *http.Request, name, pa
 	defer s.checking[by].Add(-1)
 	if checking > maxOutageLogins && (by == passwordService || s.opt.Manager.Access().DirectorySlow()) {
 		err = fmt.Errorf("%w: %d other HTTP logins are waiting for it", auth.ErrUnavailable, maxOutageLogins)
-		s.loginFailed(r, name, err)
+		s.loginFailed(r, s.opt.Manager.Access().ShownName(name, nil), err)
 		return user, passwordProblem(err)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), auth.LoginTimeout)
@@ -91,7 +91,7 @@ func (s *Service) checkPassword(w http.ResponseWriter, r *http.Request, name, pa
 		return user, exchange.Refuse("MQWB9121E", "too many failed logins; try again in %d seconds", seconds)
 	}
 	if err != nil {
-		s.loginFailed(r, name, err)
+		s.loginFailed(r, s.opt.Manager.Access().ShownName(name, err), err)
 		return user, passwordProblem(err)
 	}
 	return user, nil
