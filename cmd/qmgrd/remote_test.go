@@ -311,8 +311,10 @@ func TestClientCertificateNamesTheUserOfAContext(t *testing.T) {
 	testtier.Long(t)
 	r, ca := newRemoteRig(t), authtest.NewCA(t)
 	ca.Install(filepath.Join(r.data, "QM1"), "QM1")
-	r.mqsc("REFRESH SECURITY TYPE(SSL)")
 	r.write("ca.pem", ca.PEM())
+	authtest.WriteFile(t, filepath.Join(r.data, "QM1", "qm.ini"), "HTTPS:\nClientCAFile="+filepath.Join(r.home, "ca.pem")+"\n")
+	r.must("qmgrd stop QM1 -w", "")
+	r.must("qmgrd start QM1 --detach --http "+r.https, "")
 	for user, code := range map[string]int{"ops": 0, "monitor": 10, "unknown": 20} {
 		r.write(user+".pem", ca.Issue(user, nil).PEM)
 		r.must(fmt.Sprintf("qmgrd context add as-%s --url %s --tls-ca ca.pem --tls-cert %[1]s.pem", user, r.https), "")

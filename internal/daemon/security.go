@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
@@ -122,12 +123,13 @@ func (s *security) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (s *security) loadKeys() (warnings []string, err error) {
+	warnings = s.loadLoginIssuers()
 	advice, err := s.loadInto(s.keys)
 	if advice != "" && err != nil {
-		return nil, err
+		return warnings, err
 	}
 	if advice != "" {
-		warnings = []string{advice}
+		warnings = append(warnings, advice)
 	}
 	if err == nil {
 		s.logHTTPSCertificate()
@@ -137,6 +139,18 @@ func (s *security) loadKeys() (warnings []string, err error) {
 		}
 	}
 	return append(warnings, s.keys.ExpiryWarnings(s.clk.Now())...), err
+}
+
+// loadLoginIssuers only warns of an unusable ClientCAFile, because channels do not depend on it.
+func (s *security) loadLoginIssuers() (warnings []string) {
+	if s.cfg.ClientCAFile == "" {
+		return nil
+	}
+	if err := s.keys.LoadLoginIssuers(config.RelativeTo(s.dir, s.cfg.ClientCAFile)); err != nil {
+		return []string{fmt.Sprintf("no certificate can log in over HTTPS: ClientCAFile in qm.ini: %v; correct it, and run %s",
+			err, refreshKeys)}
+	}
+	return nil
 }
 
 // loadInto reads the key repository. The advice is about a file that is not used, and an error includes it.

@@ -34,7 +34,8 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.Manager, o.Store, o.Status = d.qm, d.store, d.statusNow
 	o.Metrics = append(o.Metrics, d.metrics...)
 	o.Network, o.Remote, o.Commands = network{d}, d.runRemote, d.commands
-	o.CheckCertificate, o.SecurityFindings, o.Users = d.security.keys.Recheck, d.security.checkSecurity, d.security.storedUsers()
+	o.CheckCertificate, o.CheckLoginIssuer = d.security.keys.RecheckHTTPS, d.security.keys.CheckLoginIssuer
+	o.SecurityFindings, o.Users = d.security.checkSecurity, d.security.storedUsers()
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
 	o.Examiner, o.Manual, o.Support = d.examiner(), d.opt.Manual, d.runningSupport()

@@ -22,19 +22,21 @@ const (
 	selfSignedRenewal  = 90 * 24 * time.Hour
 )
 
-// HTTPS returns the configuration of the HTTPS port. Each handshake uses the current default certificate and trust
-// store. Without a certificate it calls fallback and accepts no client certificates.
+// HTTPS returns the configuration of the HTTPS port. Each handshake uses the current default certificate, or calls fallback if there
+// is none. It also admits the clients that only channels trust, because they may log in with a password; see CheckLoginIssuer.
 func (k *Keys) HTTPS(fallback func() (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		ring, rules := k.ring.Load(), k.serviceRules()
+		ring, rules := k.httpsRing(true), k.serviceRules()
 		config := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
 			SessionTicketsDisabled: true, VerifyConnection: rules.verifier(ring)}
+		if ring.hasCertificate() || len(k.issuersOfLogins()) > 0 {
+			config.ClientAuth, config.ClientCAs = tls.VerifyClientCertIfGiven, ring.trust
+		}
 		if !ring.hasCertificate() {
 			config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return fallback() }
 			return rules.restrict(config, nil, hello)
 		}
 		config.Certificates = []tls.Certificate{*ring.standard}
-		config.ClientAuth, config.ClientCAs = tls.VerifyClientCertIfGiven, ring.trust
 		return rules.restrict(config, ring.standard, hello)
 	}}
 }

@@ -50,6 +50,7 @@ type Config struct {
 
 	PlainPasswords  bool   // Security: PlainPasswords=YES — clients elsewhere may send passwords without TLS
 	KeyPasswordFile string // SSL: KeyPasswordFile — holds the password of the PKCS#12 key repository
+	ClientCAFile    string // HTTPS: ClientCAFile — the issuers of the certificates that log users in
 	HTTPSAddress    string // HTTPS: Address — the default of --http
 
 	PasswordSocket       string // Security: the socket of saslauthd
@@ -100,6 +101,7 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
 
 	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = hostport.Normalize(v); return nil },
+	"https.clientcafile":  func(c *Config, v string) error { c.ClientCAFile = v; return nil },
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
 
 	"mqtt.websocketorigins": func(c *Config, v string) (err error) { c.WebSocketOrigins, err = websocket.ParseOrigins(v); return err },
@@ -211,6 +213,8 @@ Channels:
 #HTTPS:
 #   ; host:port of the REST API, metrics and web console (start --http)
 #   Address=
+#   ; file with the CAs whose client certificates log users in
+#   ClientCAFile=
 
 #MQTT:
 #   ; origins of the web pages that may use MQTT over WebSockets, such as https://a.example.com, https://b.example.com

@@ -59,7 +59,9 @@ func newHTTPSAt(t *testing.T, now clock.Clock) *httpsRig {
 	options := newServer(t, func(o *qmgr.Options) { o.Security = h }).opt
 	options.RequireLogin = true
 	options.Clock = now
-	h.Server, h.keys = New(options), &tlsconfig.Keys{Log: options.Log}
+	h.keys = &tlsconfig.Keys{Log: options.Log}
+	options.CheckLoginIssuer = h.keys.CheckLoginIssuer
+	h.Server = New(options)
 	h.pacer.Clock = clock.Real() // the sockets are real
 	command(t, h.Server, "DEFINE QLOCAL(Q)")
 	command(t, h.Server, "SET AUTHREC OBJTYPE(QMGR) GROUP('apps') AUTHADD(CONNECT)")
@@ -259,14 +261,18 @@ func TestClientCertificateNamesTheUser(t *testing.T) {
 	root := selfSigned(t, filepath.Join(h.keyDir, "trust", "0"), "root")
 	app := selfSigned(t, filepath.Join(h.keyDir, "trust", "1"), "app")
 	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt")))
 	use(root) // trusted, but not in the password file
 	h.want(401, "", "GET", loginPath, "")
 	use(app)
+	h.want(401, "", "GET", loginPath, "")
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "1", "tls.crt")))
 	resp, text := h.want(200, "", "GET", loginPath, "")
 	if name := resp.TLS.PeerCertificates[0].Subject.CommonName; name != "QM1" || !strings.Contains(text, `"name":"app"`) {
 		t.Errorf("server %s: %s", name, text)
 	}
 	check(t, os.RemoveAll(filepath.Join(h.keyDir, "trust", "1")))
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt")))
 	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
 	h.want(401, "", "GET", loginPath, "")
 }

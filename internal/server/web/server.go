@@ -75,6 +75,8 @@ type Options struct {
 	LocalUsers bool
 	// CheckCertificate verifies a connection's client certificate, if it has one. It may be nil.
 	CheckCertificate func(*tls.ConnectionState) error
+	// CheckLoginIssuer says why a client certificate may not name a user. If it is nil, none may.
+	CheckLoginIssuer func(*tls.ConnectionState) error
 	// SecurityFindings runs qmgrd check --security. It may be nil.
 	SecurityFindings func() []audit.Finding
 	// ServeMQI serves the client protocol on a connection of the local socket, and returns when that ends.
@@ -144,7 +146,7 @@ func New(o Options) *Server {
 		slots: make(chan struct{}, exchange.MaxRequests), urgent: make(chan struct{}, maxUrgent),
 		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
-		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate})
+		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate, CheckLoginIssuer: o.CheckLoginIssuer})
 	s.statusTurn = make(chan struct{}, 1)
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	s.http = &http.Server{

@@ -16,7 +16,7 @@ func TestRevocationReachesOpenHTTPSConnections(t *testing.T) {
 	t.Parallel()
 	for name, revoke := range map[string]func(*rig, Certificate){
 		"revoked":    func(r *rig, c Certificate) { r.write("ssl/ca.crl", r.ca.CRL(c)); r.MQSC(refreshKeys) },
-		"distrusted": func(r *rig, _ Certificate) { r.write("ssl/trust.pem", NewCA(r.t).PEM()); r.MQSC(refreshKeys) },
+		"distrusted": func(r *rig, _ Certificate) { r.write("logins.pem", NewCA(r.t).PEM()); r.MQSC(refreshKeys) },
 		"deleted":    func(r *rig, _ Certificate) { r.write("users", ""); r.MQSC("REFRESH SECURITY") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,4 +81,31 @@ func TestHTTPLoginsAndChangesAreLogged(t *testing.T) {
 		t.Errorf("%d entries for one user's Basic logins", n)
 	}
 	r.keepsSecret(Password, "typed-secret")
+}
+
+func TestOnlyIssuersOfLoginsNameUsers(t *testing.T) {
+	t.Parallel()
+	r, partner, staff := newRig(t, ""), NewCA(t), NewCA(t)
+	r.addUser("chief", "mqm")
+	r.write("ssl/trust/partner.pem", partner.PEM())
+	r.write("logins.pem", staff.PEM())
+	r.MQSC(refreshKeys)
+	forged, genuine := partner.Issue("chief", nil), staff.Issue("chief", nil)
+	r.post(401, r.browser(forged), "", ordersPath, "hi")
+	r.WaitLog("is not trusted for logins", "ClientCAFile")
+	r.post(401, r.browser(r.ca.Issue("chief", nil)), "", ordersPath, "hi") // from the queue manager's own CA
+	r.post(201, r.browser(forged), "chief", ordersPath, "with the password")
+	r.post(201, r.browser(genuine), "", ordersPath, "hi")
+	r.admits(r.overTLS(forged))
+	r.refuses(r.overTLS(genuine))
+
+	r.write("logins.pem", "")
+	contains(t, r.MQSC(refreshKeys), "no certificate can log in over HTTPS")
+	if err := tryRequest(r.browser(genuine), r.request("", "GET", loginPath, nil)); err == nil {
+		t.Error("a certificate logs in despite an empty ClientCAFile")
+	}
+
+	r.write("qm.ini", strings.Replace(r.read("qm.ini"), "ClientCAFile=logins.pem", "", 1))
+	r.Restart()
+	r.post(401, r.browser(forged), "", ordersPath, "hi")
 }

@@ -43,7 +43,9 @@ type rig struct {
 
 func newRig(t *testing.T, ini string) *rig {
 	r := &rig{t: t, ca: NewCA(t), https: testnet.FreeAddr(t)}
-	r.Node = testnet.New(t, "QM1", testnet.Options{INI: "HTTPS:\nAddress=" + r.https + "\nAutoConfig:\nMQSCConfig=start.mqsc\n" + ini + "\n"})
+	ini = "HTTPS:\nAddress=" + r.https + "\nClientCAFile=logins.pem\nAutoConfig:\nMQSCConfig=start.mqsc\n" + ini + "\n"
+	r.Node = testnet.New(t, "QM1", testnet.Options{INI: ini})
+	r.write("logins.pem", r.ca.PEM())
 	r.ca.Install(r.Dir(), "QM1")
 	r.write("start.mqsc", "")
 	r.Start()

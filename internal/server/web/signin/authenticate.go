@@ -19,6 +19,9 @@ import (
 // maxOutageLogins limits the requests that wait for the password service or a slow directory, so that other users still get a slot.
 const maxOutageLogins = exchange.MaxRequests / 4
 
+// byCertificate is the mechanism of a login with a client certificate.
+const byCertificate = "clientCertificate"
+
 func (s *Service) asUser(r *http.Request, login access.Login, mechanism string) *http.Request {
 	account := s.opt.Manager.Access().Account(login.User)
 	id := auth.Identity{User: login.User, UID: -1, Groups: account.Groups, Admin: account.Admin, Origin: "http"}
@@ -50,21 +53,31 @@ func (s *Service) authenticate(w http.ResponseWriter, r *http.Request) (user acc
 	if !s.opt.RequireLogin {
 		return user, "", nil
 	}
-	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
-		if len(r.CookiesNamed(loginCookie)) > 0 { // clients log in again after this identifier
-			return user, "", exchange.Refuse("MQWB0112E", "the login has expired")
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 || s.opt.CheckLoginIssuer == nil {
+		if len(r.CookiesNamed(loginCookie)) > 0 {
+			return user, "", errLoginExpired()
 		}
 		return user, "", exchange.Refuse("MQWB0104E", "the request has no credentials")
 	}
 	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
+	if err := s.opt.CheckLoginIssuer(r.TLS); err != nil {
+		s.loginFailed(r, name, err)
+		if len(r.CookiesNamed(loginCookie)) > 0 {
+			return user, "", errLoginExpired()
+		}
+		return user, "", exchange.Refuse("MQWB0104E", "the client certificate's issuer is not trusted for logins")
+	}
 	if user, err = s.opt.Manager.Access().LoginOf(name); err != nil {
 		if s.loginFailed(r, name, err); errors.Is(err, auth.ErrUnavailable) {
 			return user, "", passwordProblem(err)
 		}
 		return user, "", exchange.Refuse("MQWB0104E", "the certificate's common name %q is not a user of this queue manager", exchange.Clip(name))
 	}
-	return user, "clientCertificate", nil
+	return user, byCertificate, nil
 }
+
+// errLoginExpired has the identifier after which clients log in again.
+func errLoginExpired() error { return exchange.Refuse("MQWB0112E", "the login has expired") }
 
 // checkPassword verifies a password within the limits on failed logins. CONNAUTH cannot switch the check off.
 func (s *Service) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (user access.Login, err error) {

@@ -37,6 +37,11 @@ func (s *Service) Revoked(r *http.Request) error {
 	if err := s.checkCertificate(r); err != nil {
 		return err
 	}
+	if exchange.MechanismOf(r) == byCertificate {
+		if err := s.opt.CheckLoginIssuer(r.TLS); err != nil {
+			return err
+		}
+	}
 	current, err := s.opt.Manager.Access().CurrentLogin(login)
 	if errors.Is(err, auth.ErrUnavailable) {
 		return nil

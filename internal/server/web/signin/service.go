@@ -24,6 +24,8 @@ type Options struct {
 	RequireLogin bool
 	// CheckCertificate verifies a connection's client certificate, if it has one. It may be nil.
 	CheckCertificate func(*tls.ConnectionState) error
+	// CheckLoginIssuer says why a client certificate may not name a user. If it is nil, none may.
+	CheckLoginIssuer func(*tls.ConnectionState) error
 }
 
 // Service authenticates the callers of one port or socket.
