@@ -20,8 +20,9 @@ type Options struct {
 	// CCDT has the addresses and channels instead of Addr and Channel: those for QueueManager are tried in turn.
 	CCDT *CCDT
 
-	// User and Password are checked by the queue manager if it asks for them. Without TLS the password crosses the network
-	// readable. A blank User is that of the process, which proves nothing.
+	// User and Password are checked by the queue manager if it asks for them. Without TLS, the password goes to another machine
+	// only if the queue manager offers to take it in plaintext; otherwise Connect fails with reason 2594.
+	// A blank User is that of the process, which proves nothing.
 	User     string
 	Password string
 

@@ -21,6 +21,9 @@ func (l *Link) handshake(o *Options) error {
 	if l.PlainGets {
 		id.Cap3, id.Convs = id.Cap3&^wire.Cap3SyncGet, 0
 	}
+	if exposesCredentials(o, l.nc) {
+		setLevel(id, protectedLevel)
+	}
 	for try := 1; ; try++ {
 		h := l.Header(wire.InitialData, 0)
 		h.Flags = wire.FlagConfirm
@@ -33,6 +36,12 @@ func (l *Link) handshake(o *Options) error {
 		}
 		if got.ECap3&id.Cap3&wire.Cap3SyncGet != 0 {
 			return errNoSyncGet
+		}
+		if id.FAP == protectedLevel {
+			if got.FAP >= protectedLevel {
+				return errPlaintextNotOffered
+			}
+			setLevel(id, level)
 		}
 		got.Convs = min(got.Convs, id.Convs)
 		l.shared = got.Convs > 0
@@ -50,15 +59,20 @@ func (l *Link) handshake(o *Options) error {
 	}
 }
 
+func setLevel(id *wire.ID, fap byte) {
+	id.FAP, id.Size, id.EFLLength = fap, wire.IDSize(fap), uint16(wire.IDSize(fap)-102)
+}
+
 // endOfList fills a list of compression methods after its last entry.
 const endOfList = 0xFF
 
 func proposal(o *Options) *wire.ID {
-	id := &wire.ID{Size: wire.IDSize(level), FAP: level, Cap1: wire.Cap1Conversion | wire.Cap1Split | wire.Cap1MQRequest,
+	id := &wire.ID{Cap1: wire.Cap1Conversion | wire.Cap1Split | wire.Cap1MQRequest,
 		Cap2: wire.Cap2DistLists | wire.Cap2XA | wire.Cap2SPI, Cap3: wire.Cap3SyncGet,
 		MaxTransmission: wire.DefaultTransmission, MaxMsgLength: MaxMessage, Channel: o.Channel, CCSID: ccsidUTF8,
-		QMgr: o.QueueManager, HeartbeatIv: defaultHeartbeat, EFLLength: uint16(wire.IDSize(level) - 102), Convs: 1,
+		QMgr: o.QueueManager, HeartbeatIv: defaultHeartbeat, Convs: 1,
 		Product: product, HdrComp: [2]byte{0, endOfList}}
+	setLevel(id, level)
 	for i := 1; i < len(id.MsgComp); i++ {
 		id.MsgComp[i] = endOfList
 	}

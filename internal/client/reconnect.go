@@ -133,7 +133,7 @@ func notStarted(err error) bool {
 	var e *Error
 	if errors.As(err, &e) {
 		switch e.Reason {
-		case UnknownChannel, ChannelConfigError, SSLInitialization, KeyRepositoryError, unsupportedCipher:
+		case UnknownChannel, ChannelConfigError, SSLInitialization, KeyRepositoryError, unsupportedCipher, passwordProtectionError:
 			return true
 		}
 	}

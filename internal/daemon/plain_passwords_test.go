@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -10,10 +11,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -74,6 +77,43 @@ func TestPlainPasswordsRecipeRunsAsPrinted(t *testing.T) {
 		}
 		if !errors.Is(err, c.want) {
 			t.Errorf("client %d: %v, want %v", i, err, c.want)
+		}
+	}
+}
+
+// tappedConn is a client's connection that appears to reach another machine, and records what the client sends.
+type tappedConn struct {
+	distantConn
+	mu   sync.Mutex
+	sent []byte
+}
+
+func (c *tappedConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	c.sent = append(c.sent, p...)
+	c.mu.Unlock()
+	return c.distantConn.Write(p)
+}
+
+func TestClientSendsAPlaintextPasswordOnlyIfTheServerOffersThat(t *testing.T) {
+	protectionError := mq.Reason(mqi.MQRC_PASSWORD_PROTECTION_ERROR)
+	for ini, want := range map[string]error{"": protectionError, "PlainPasswords=NO": protectionError, "PlainPasswords=YES": nil} {
+		addr := serveDistantClients(t, []byte("Security:\n"+ini))
+		// The server accepts the second proposal at once, and corrects the first.
+		for _, o := range []mq.Options{{}, {Heartbeat: time.Hour, MaxMsgLength: 1 << 20}} {
+			tap := &tappedConn{}
+			o.Addr, o.Channel, o.User, o.Password = addr, "APP", "app", "passw0rd"
+			o.Dial = func(ctx context.Context, network, addr string) (_ net.Conn, err error) {
+				tap.Conn, err = new(net.Dialer).DialContext(ctx, network, addr)
+				return tap, err
+			}
+			conn, err := mq.Connect(t.Context(), o)
+			if err == nil {
+				err = errors.Join(conn.Commit(t.Context()), conn.Close())
+			}
+			if sent := strings.Contains(string(tap.sent), o.Password); !errors.Is(err, want) || sent != (want == nil) {
+				t.Errorf("%q: %v, want %v; password sent: %v", ini, err, want, sent)
+			}
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (c *Config) setSecurityKey(stanza, key, value string) bool {
 	return set != nil
 }
 
-// setPlainPasswords tells NO from the default, under which released Go clients on other machines send passwords.
+// setPlainPasswords tells NO from the default, under which Java's compatibility mode sends passwords from other machines.
 func setPlainPasswords(c *Config, v string) error {
 	c.Protections.NoPlainPasswords = isOff(v)
 	return yesNoKey(func(c *Config) *bool { return &c.PlainPasswords })(c, v)

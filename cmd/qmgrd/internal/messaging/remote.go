@@ -72,10 +72,10 @@ func connectRemote(e *cli.Env, f *remoteFlags, qm string) (*mq.Conn, error) {
 	if o.TLS, err = f.config(); err != nil {
 		return nil, err
 	}
-	if o.Password != "" && o.TLS == nil && !loopback(f.addr) {
+	c, err := mq.Connect(e.Ctx, o)
+	if err == nil && o.Password != "" && o.TLS == nil && !loopback(f.addr) {
 		fmt.Fprintln(e.Stderr, "warning: without --tls the password is sent in plaintext")
 	}
-	c, err := mq.Connect(e.Ctx, o)
 	return c, remoteError(err)
 }
 
