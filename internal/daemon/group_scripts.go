@@ -92,7 +92,7 @@ func (up *startup) runDeferred(ctx context.Context) error {
 		}
 		if hasFailed(&next.source, r) {
 			up.log.Error().Str(obs.FieldAMQ, "AMQ5776E").Msgf("%s:%d: %s", next.script.name, next.line, qmdir.MessagesOf(r))
-			failed = append(failed, up.security.failedRule(next)...)
+			failed = append(failed, up.security.failedRule(next, up.lacksRestriction(&next.source, r))...)
 		}
 	}
 	up.security.setMissingRules(append(failed, up.applyDeferredSecurity()...))

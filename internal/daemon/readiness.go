@@ -44,7 +44,7 @@ func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness
 	scripts, err := c.listScripts(&cfg)
 	if err == nil && c.canTryScripts() {
 		err = c.trials.Check(ctx, trial.Start{QueueManager: c.opt.Name, Dir: c.dir, Inserts: cfg.Inserts, Scripts: scripts,
-			Definitions: definitions, Fails: hasFailed})
+			Definitions: definitions, Fails: hasFailed, LacksRestriction: lacksRestriction})
 	}
 	needs.Missing = append(needs.Missing, err)
 	for _, script := range scripts {
@@ -85,7 +85,7 @@ func (c *startCheck) listScripts(cfg *config.Config) (scripts []trial.Script, fa
 // canTryScripts is false if no failure ends the start, or if the scripts can use objects that the copy lacks: those of --dev, or
 // of a queue-sharing group.
 func (c *startCheck) canTryScripts() bool {
-	if len(c.opt.Scripts) == 0 || c.opt.Lenient || c.opt.Dev {
+	if c.opt.Lenient || c.opt.Dev {
 		return false
 	}
 	return !c.inGroup()

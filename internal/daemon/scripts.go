@@ -124,7 +124,7 @@ type script struct {
 	name      string
 	id        auth.Identity
 	n, failed int
-	auto      bool // automatic configuration: only a syntax error stops the start
+	auto      bool // automatic configuration: only a syntax error or a failed restriction stops the start
 }
 
 func (s *script) actor() changelog.Actor {
@@ -157,6 +157,8 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 	case s.deferForGroup(src, r), !r.Failed():
 	case s.startup.skipsPort(r):
 		s.startup.log.Warn().Str("file", s.name).Int("line", line).Msgf("%s:%d: skipped, because %v", s.name, line, errConfined)
+	case s.auto && !s.startup.opt.Lenient && s.startup.lacksRestriction(src, r):
+		return s.fault(src, qmdir.MessagesOf(r)+" ("+restrictionFailed+")")
 	case s.auto:
 		s.failed++
 		note(s.startup.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))

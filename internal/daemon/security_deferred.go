@@ -30,10 +30,15 @@ func altersQmgr(c *attr.Command, attributes []string) bool {
 		slices.ContainsFunc(c.Params, func(p attr.Param) bool { return slices.Contains(attributes, p.Key) })
 }
 
+func runsOn(c *attr.Command, qm string) bool {
+	scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE"))
+	return scope == "" || scope == "*" || scope == qm
+}
+
 // decidesAccess reports whether a command can change who connects to the queue manager qm, or with what authority.
 // A grant counts too, because its profile may hide a wider one.
 func decidesAccess(c *attr.Command, qm string) bool {
-	if scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE")); scope != "" && scope != "*" && scope != qm {
+	if !runsOn(c, qm) {
 		return false
 	}
 	switch c.Object {
@@ -62,8 +67,8 @@ func (s *security) awaitRule(c deferredCommand, failed bool) {
 
 // failedRule returns the refusal that stands in for the failure of a start, if the command would have caused one.
 // Stopping the member instead could cost the group its quorum.
-func (s *security) failedRule(c deferredCommand) []missingRule {
-	if !c.script.strict() || !decidesAccess(c.command, s.opt.Name) {
+func (s *security) failedRule(c deferredCommand, lacksRestriction bool) []missingRule {
+	if s.opt.Lenient || !lacksRestriction && !(c.script.strict() && decidesAccess(c.command, s.opt.Name)) {
 		return nil
 	}
 	return []missingRule{{cause: fmt.Sprintf("the start-up command at %s:%d failed", c.script.name, c.line),

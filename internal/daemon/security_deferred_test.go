@@ -45,10 +45,15 @@ func TestDeferredCommandsRefuseThePeersThatTheyConcern(t *testing.T) {
 		if want == channel {
 			want = everybody
 		}
-		d.setMissingRules(d.failedRule(c))
+		d.setMissingRules(d.failedRule(c, false))
 		check("failed", want)
-		d.opt.Lenient = true
-		d.setMissingRules(d.failedRule(c))
+		c.script.auto = true
+		d.setMissingRules(d.failedRule(c, false))
+		check("failed in the automatic configuration", nobody)
+		d.setMissingRules(d.failedRule(c, true))
+		check("a failed restriction of the automatic configuration", everybody)
+		c.script.auto, d.opt.Lenient = false, true
+		d.setMissingRules(d.failedRule(c, false))
 		check("failed in a lenient start", nobody)
 		d.cfg.FailOpen = true
 		d.awaitRule(c, false)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -44,7 +43,7 @@ type result struct {
 
 // Check returns the command that would end the start, according to the last complete trial. It returns nil if that is unknown.
 func (r *Runner) Check(ctx context.Context, s Start) error {
-	if !slices.ContainsFunc(s.Scripts, func(script Script) bool { return script.Strict }) {
+	if len(s.Scripts) == 0 {
 		return nil
 	}
 	wait := laterWait

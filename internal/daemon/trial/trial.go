@@ -31,7 +31,7 @@ import (
 // Script is a file that the start runs.
 type Script struct {
 	Name   string
-	Strict bool // a command that fails ends the start
+	Strict bool // every command that fails ends the start
 }
 
 // Source returns a recent result of CopyDefinitions, or nil if there is none.
@@ -45,6 +45,8 @@ type Start struct {
 	Definitions       Source
 	// Fails reports whether a reply ends a strict script.
 	Fails func(*mqsc.Source, *attr.Reply) bool
+	// LacksRestriction reports whether a reply ends any script. exists tells whether the copy has an object.
+	LacksRestriction func(_ *mqsc.Source, _ *attr.Reply, qm string, exists func(objdef.Class, string) bool) bool
 }
 
 // try returns the failure that would end the start, or err if it cannot tell.
@@ -74,7 +76,7 @@ func (s Start) try(ctx context.Context, in input) (fault, err error) {
 	defer scratch.Close()
 	started := map[object]bool{}
 	for i, script := range s.Scripts {
-		r := &scriptRun{start: s, script: script, scratch: scratch, started: started}
+		r := &scriptRun{start: s, script: script, scratch: scratch, started: started, existed: m.Defined}
 		_, err := mqsc.Run(ctx, bytes.NewReader(in.scripts[i]), io.Discard, r, mqsc.RunOptions{QMgr: s.QueueManager, Each: r})
 		if r.fault != nil {
 			return r.fault, nil
@@ -104,8 +106,9 @@ type scriptRun struct {
 	start   Start
 	script  Script
 	scratch *executor.Scratch
-	started map[object]bool // by this script or an earlier one
-	doubts  []string        // about the reply that was read last
+	started map[object]bool                 // by this script or an earlier one
+	existed func(objdef.Class, string) bool // before the scripts
+	doubts  []string                        // about the reply that was read last
 	fault   error
 }
 
@@ -146,7 +149,7 @@ func (r *scriptRun) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Sy
 		return nil
 	case len(r.doubts) > 0:
 		return fmt.Errorf("%s:%d may fail: %s", r.script.Name, line, r.doubts[0])
-	case !r.script.Strict:
+	case !r.script.Strict && !r.start.LacksRestriction(src, reply, r.start.QueueManager, r.existed):
 		return nil
 	}
 	cause := qmdir.MessagesOf(reply)

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -47,20 +48,24 @@ func newStart(t *testing.T, automatic, strict string) Start {
 	scripts := []Script{{filepath.Join(dir, "auto"), false}, {filepath.Join(dir, "strict"), true}}
 	must(t, errors.Join(os.WriteFile(scripts[0].Name, []byte(automatic), 0o600), os.WriteFile(scripts[1].Name, []byte(strict), 0o600)))
 	return Start{QueueManager: "QM1", Dir: t.TempDir(), Scripts: scripts, Inserts: map[string]string{"SITE": "EAST"},
-		Definitions: fixed(newDefinitions(t), nil), Fails: func(_ *mqsc.Source, r *attr.Reply) bool { return r.Failed() }}
+		Definitions: fixed(newDefinitions(t), nil), Fails: func(_ *mqsc.Source, r *attr.Reply) bool { return r.Failed() },
+		LacksRestriction: func(src *mqsc.Source, _ *attr.Reply, _ string, _ func(objdef.Class, string) bool) bool {
+			return strings.Contains(src.Text, "CHCKCLNT")
+		}}
 }
 
 func TestTrialFindsTheCommandThatEndsAStart(t *testing.T) {
 	for name, c := range map[string]struct{ automatic, strict, want string }{
-		"missing queue":     {"", "* comment\n" + typo, "strict:2 would fail: AMQ8147E"},
-		"missing listener":  {"", "START LISTENER(L)", "strict:1"},
-		"missing flow":      {"", "ALTER FLOW(F) DESCR('x')", "strict:1"},
-		"password":          {"", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('secret')", "qmgrd diff shows why"},
-		"automatic failure": {typo, "", ""},
-		"earlier script":    {"DEFINE QLOCAL(TYPO)", typo, ""},
-		"inserts":           {"", "DEFINE QLOCAL(+QMNAME+.+SITE+)\nALTER QLOCAL(QM1.EAST) MAXDEPTH(9)", ""},
-		"flow":              {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\n" + flowInput + "\nSTART FLOW(F)", ""},
-		"faulty flow":       {"", "DEFINE FLOW(F)\nSTART FLOW(F)", "strict:2"},
+		"missing queue":      {"", "* comment\n" + typo, "strict:2 would fail: AMQ8147E"},
+		"missing listener":   {"", "START LISTENER(L)", "strict:1"},
+		"missing flow":       {"", "ALTER FLOW(F) DESCR('x')", "strict:1"},
+		"password":           {"", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('secret')", "qmgrd diff shows why"},
+		"automatic failure":  {typo, "", ""},
+		"failed restriction": {typo + "ALTER AUTHINFO(TYPO) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED)", "", "auto:2 would fail"},
+		"earlier script":     {"DEFINE QLOCAL(TYPO)", typo, ""},
+		"inserts":            {"", "DEFINE QLOCAL(+QMNAME+.+SITE+)\nALTER QLOCAL(QM1.EAST) MAXDEPTH(9)", ""},
+		"flow":               {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\n" + flowInput + "\nSTART FLOW(F)", ""},
+		"faulty flow":        {"", "DEFINE FLOW(F)\nSTART FLOW(F)", "strict:2"},
 		"actions": {"", "DEFINE SERVICE(S) STARTCMD('/missing')\nSTART SERVICE(S)\nREFRESH SECURITY\nDISPLAY CHSTATUS(*)\n" +
 			"START CHINIT\nREFRESH CLUSTER(C)\nCLEAR QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)", ""},
 		"security": {"", "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)\nALTER QMGR CONNAUTH(' ')\n" +
