@@ -221,16 +221,17 @@ func TestLoginEnds(t *testing.T) {
 
 func TestFailedLoginsAreFindingsForEachUser(t *testing.T) {
 	h := newHTTPS(t)
-	for _, user := range []string{"app:wrong", "app:wrong", "nobody:wrong"} {
+	for _, user := range []string{"app:wrong", "app:wrong", "admin:wrong", "nobody:wrong"} {
 		h.want(401, user, "GET", loginPath, "")
 	}
 	_, body := h.want(200, "admin", "GET", "/qmgrd/top", "")
-	for _, want := range []string{`count 2, [^"]*user app:`, `count 1, [^"]*user nobody:`, `problems#a-user-is-refused`} {
+	for _, want := range []string{`count 2, [^"]*user app:`, `count 1, [^"]*user admin:`, `count 1, [^"]*user \(unknown name\):`,
+		`problems#a-user-is-refused`} {
 		if !regexp.MustCompile(want).MatchString(body) {
 			t.Errorf("no %s in %s", want, body)
 		}
 	}
-	if _, body := h.want(200, "monitor", "GET", "/qmgrd/top", ""); strings.Contains(body, "nobody") {
+	if _, body := h.want(200, "monitor", "GET", "/qmgrd/top", ""); strings.Contains(body, "user admin") {
 		t.Errorf("a user who is no administrator sees the name: %s", body)
 	}
 }
