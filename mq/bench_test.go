@@ -69,7 +69,7 @@ func BenchmarkConfirmed(b *testing.B) {
 
 // Each put and each get is answered after its sync.
 func BenchmarkDurable(b *testing.B) {
-	st, err := store.Open(store.Options{Dir: b.TempDir(), FS: vfs.OS()})
+	st, err := store.Start(store.Options{Dir: b.TempDir(), FS: vfs.OS()})
 	if err != nil {
 		b.Fatal(err)
 	}

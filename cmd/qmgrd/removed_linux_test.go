@@ -35,7 +35,7 @@ func preparePuts(t *testing.T, data string, units int) {
 			t.Fatal(err)
 		}
 	}
-	s, err := store.Open(store.Options{Dir: filepath.Join(data, "QM1")})
+	s, err := store.Start(store.Options{Dir: filepath.Join(data, "QM1")})
 	check(err)
 	m, err := qmgr.Open(qmgr.Options{Name: "QM1", Store: s, Clock: clock.Real(), Log: new(zerolog.Nop())})
 	check(err)

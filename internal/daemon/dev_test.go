@@ -50,7 +50,7 @@ func TestDevListener(t *testing.T) {
 			log := zerolog.New(io.Discard)
 			dir := t.TempDir()
 			for start := range 3 {
-				st, err := store.Open(qmdir.StoreOptions(dir, config.Config{}))
+				st, err := store.Start(qmdir.StoreOptions(dir, config.Config{}))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -116,7 +116,7 @@ func TestDevRefusesAnUnusableKeyBesideATrustedCertificate(t *testing.T) {
 		}
 	}
 	log, dir := zerolog.Nop(), t.TempDir()
-	st, err := store.Open(qmdir.StoreOptions(dir, config.Config{}))
+	st, err := store.Start(qmdir.StoreOptions(dir, config.Config{}))
 	if err != nil {
 		t.Fatal(err)
 	}

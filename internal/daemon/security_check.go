@@ -54,7 +54,7 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 	return d.securityFindings(in, users), nil
 }
 
-// storedDefinitions opens the store, which may write to it and must therefore be done by its owner.
+// storedDefinitions locks the directory, which may create files and must therefore be done by its owner.
 func (s *security) storedDefinitions() ([]*objdef.Def, error) {
 	if info, err := os.Stat(s.dir); err != nil {
 		return nil, err
@@ -66,12 +66,14 @@ func (s *security) storedDefinitions() ([]*objdef.Def, error) {
 		return nil, err
 	}
 	defer l.Close()
-	st, err := store.Open(qmdir.StoreOptions(s.dir, s.cfg))
+	o := qmdir.StoreOptions(s.dir, s.cfg)
+	o.ReadOnly = true
+	st, err := store.Open(o)
 	if err != nil {
 		return nil, s.storeError(err)
 	}
 	defs, err := catalog.Read(st, s.dir, audit.Classes...)
-	return defs, errors.Join(err, st.Close(store.Immediate, func(store.QID) bool { return true }))
+	return defs, errors.Join(err, st.Close(store.Preempt, nil))
 }
 
 // checkSecurity judges the configuration of the running queue manager.

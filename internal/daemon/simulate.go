@@ -46,7 +46,7 @@ func (d *daemon) openSimulatedStore(context.Context) (err error) {
 	if d.sim.Store != nil {
 		d.sim.Store(&o)
 	}
-	d.store, err = store.Open(o)
+	d.store, err = store.Start(o)
 	if err != nil {
 		return err
 	}

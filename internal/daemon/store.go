@@ -41,7 +41,7 @@ func openLocalStore(qm string, o store.Options) (store.Store, error) {
 		return nil, fmt.Errorf("%s is an instance of a replicated queue manager, but qm.ini has no %s stanzas. Add them again, or "+
 			"leave the group with qmgrd standalone %[1]s --accept-loss", qm, nativeha.InstanceStanza)
 	}
-	return store.Open(o)
+	return store.Start(o)
 }
 
 // storeError says what to do about a store that cannot be opened.

@@ -107,7 +107,7 @@ func (r *rig) useDisk() {
 func (r *rig) options() qmgr.Options {
 	if r.store == nil {
 		var err error
-		r.store, err = store.Open(store.Options{Dir: r.dir, FS: vfs.OS(), SegmentSize: 1 << 20})
+		r.store, err = store.Start(store.Options{Dir: r.dir, FS: vfs.OS(), SegmentSize: 1 << 20})
 		r.check(err)
 	}
 	if r.killAt > 0 {

@@ -74,7 +74,7 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 	r.faults.SetRoom(0)
 	wantRC(t, r.stop(store.Immediate), 0)
 	r.faults.SetRoom(-1)
-	st, err := store.Open(r.store)
+	st, err := store.Start(r.store)
 	wantRC(t, err, 0)
 	r.st, r.opt.Store = st, watchedLoad{st, st.(store.Keeper), func() { wantReserved("while the messages are loaded", true) }}
 	r.objRig.open()

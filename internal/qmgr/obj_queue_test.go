@@ -188,7 +188,7 @@ func reasonIs(err error, want mqi.RC) bool {
 func TestLifeOnDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "QM1")
 	openStore := func() store.Store {
-		st, err := store.Open(store.Options{Dir: dir, FS: vfs.OS()})
+		st, err := store.Start(store.Options{Dir: dir, FS: vfs.OS()})
 		if err != nil {
 			t.Fatal(err)
 		}

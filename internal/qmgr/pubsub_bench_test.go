@@ -102,7 +102,7 @@ func BenchmarkPublishTo1000(b *testing.B) {
 func benchRetained(b *testing.B, durable bool) {
 	dir := b.TempDir()
 	open := func() store.Store {
-		st, err := store.Open(store.Options{Dir: dir, FS: vfs.OS()})
+		st, err := store.Start(store.Options{Dir: dir, FS: vfs.OS()})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -210,7 +210,7 @@ func BenchmarkPublishBesideUnused(b *testing.B) {
 // A new subscription that 10,000 of 1,000,000 (with -short 100,000) retained publications fit, persistent ones; an operation
 // is the MQSUB, with the end of the subscription.
 func BenchmarkSubscribeRetained(b *testing.B) {
-	st, err := store.Open(store.Options{Dir: b.TempDir(), FS: vfs.OS()})
+	st, err := store.Start(store.Options{Dir: b.TempDir(), FS: vfs.OS()})
 	if err != nil {
 		b.Fatal(err)
 	}

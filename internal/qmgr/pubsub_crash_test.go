@@ -26,7 +26,7 @@ type crashRun struct {
 }
 
 func (r *crashRun) open(fs vfs.FS) (*Manager, error) {
-	st, err := store.Open(store.Options{Dir: "/d/QM", FS: fs, SegmentSize: 256 << 10, Clock: clock.NewFake(testTime)})
+	st, err := store.Start(store.Options{Dir: "/d/QM", FS: fs, SegmentSize: 256 << 10, Clock: clock.NewFake(testTime)})
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func newPSBoltRig(t *testing.T) *psRig {
 
 func openTestStore(t testing.TB, dir string) store.Store {
 	t.Helper()
-	st, err := store.Open(testStoreOptions(dir))
+	st, err := store.Start(testStoreOptions(dir))
 	if err != nil {
 		t.Fatal(err)
 	}

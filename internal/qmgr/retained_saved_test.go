@@ -39,7 +39,7 @@ func newSavedRig(t *testing.T, spillAll bool) *savedRig {
 	r := &savedRig{psRig: &psRig{}, power: crashfs.New(t.TempDir()), want: map[string]string{}}
 	r.faults = errfs.New(r.power)
 	r.store = store.Options{Dir: "/d/QM", FS: r.faults, SegmentSize: 256 << 10, Clock: clock.NewFake(testTime), SpillAll: spillAll}
-	st, err := store.Open(r.store)
+	st, err := store.Start(r.store)
 	wantRC(t, err, 0)
 	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
 	r.objRig = newObjRig(t, func(o *Options) { o.Store, o.Log = st, new(zerolog.New(zerolog.SyncWriter(&r.log))) })
@@ -68,7 +68,7 @@ func (r *savedRig) stop(mode store.StopMode) error {
 }
 
 func (r *savedRig) tryStart() (err error) {
-	if r.opt.Store, err = store.Open(r.store); err != nil {
+	if r.opt.Store, err = store.Start(r.store); err != nil {
 		return err
 	}
 	r.st = r.opt.Store
@@ -210,7 +210,7 @@ func (s *watchedStash) Stash(head, body []byte) error {
 
 func (r *savedRig) watchStash(stashed func(head, body []byte)) {
 	wantRC(r.t, r.stop(store.Immediate), 0)
-	st, err := store.Open(r.store)
+	st, err := store.Start(r.store)
 	wantRC(r.t, err, 0)
 	r.st, r.opt.Store = st, &watchedStash{st, st.(store.Stasher), stashed}
 	r.open()

@@ -55,7 +55,7 @@ func startRig(t testing.TB, dir string) *rig {
 }
 
 func (r *rig) openBolt() store.Store {
-	st, err := store.Open(testStoreOptions(r.dir))
+	st, err := store.Start(testStoreOptions(r.dir))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func TestResolveOnFullDisk(t *testing.T) {
 
 func resolveFull(t *testing.T, what, act string) {
 	efs := errfs.New(vfs.OS())
-	st, err := store.Open(store.Options{Dir: filepath.Join(t.TempDir(), "QM1"), FS: efs, SegmentSize: 256 << 10,
+	st, err := store.Start(store.Options{Dir: filepath.Join(t.TempDir(), "QM1"), FS: efs, SegmentSize: 256 << 10,
 		LogSegments: 64, CheckpointBytes: 1 << 40, Clock: clock.NewFake(testTime)})
 	if err != nil {
 		t.Fatal(err)

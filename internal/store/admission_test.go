@@ -27,7 +27,7 @@ func (h *handLog) convert() error {
 }
 
 func (h *handLog) openOrdinary() *logStore {
-	s, err := openLog(h.opt)
+	s, err := startLog(h.opt)
 	h.ok(err)
 	h.t.Cleanup(func() { s.Close(Preempt, nil) })
 	return s

@@ -27,7 +27,7 @@ func (f *pausedList) List(dir string) ([]string, error) {
 func TestCommitWaitsForTheCheckpointOfItsOwnGeneration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := &pausedList{FS: vfs.OS(), Native: vfs.OS().(vfs.Native), resume: make(chan struct{})}
-		opened, err := Open(Options{Dir: t.TempDir(), FS: fs, SegmentSize: minSegmentSize})
+		opened, err := Start(Options{Dir: t.TempDir(), FS: fs, SegmentSize: minSegmentSize})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -122,7 +122,7 @@ func noRoomInABatch(t *testing.T, units, size int) {
 	k := kind{"log", func(f vfs.FS, dir string) (store.Store, error) {
 		o := opts(f, dir)
 		o.SegmentSize, o.LogSegments = 256<<10, 64
-		return store.Open(o)
+		return store.Start(o)
 	}}
 	for n := 1; n < 40; n = nextPoint(n) {
 		for _, short := range []bool{false, true} {

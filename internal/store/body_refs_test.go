@@ -14,7 +14,7 @@ import (
 
 func openForTest(t *testing.T, o Options) *logStore {
 	t.Helper()
-	s, err := openLog(o)
+	s, err := startLog(o)
 	if err != nil {
 		t.Fatal(err)
 	}

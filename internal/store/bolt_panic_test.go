@@ -11,7 +11,7 @@ import (
 )
 
 func openOnDisk(t *testing.T) *logStore {
-	s, err := Open(Options{FS: vfs.OS(), Dir: t.TempDir(), SegmentSize: 64 << 10})
+	s, err := Start(Options{FS: vfs.OS(), Dir: t.TempDir(), SegmentSize: 64 << 10})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func TestCheckEndsItsList(t *testing.T) {
 
 	// Files of their own that the log names and that are gone are counted too.
 	dir = t.TempDir()
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize, CheckpointBytes: 1 << 40})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize, CheckpointBytes: 1 << 40})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestKeyThatIsNoMessageNumber(t *testing.T) {
 			if err != nil || wrong != want || len(ps) != want {
 				t.Errorf("%c, %q: %v, %v", kind, key, ps, err)
 			}
-			s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+			s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 			if err == nil {
 				err = s.Live(func(Live) error { return nil })
 				_ = s.Close(Preempt, nil)
@@ -165,7 +165,7 @@ func TestDamagedStateFileIsNotCopied(t *testing.T) {
 	if !endedCleanly(vfs.OS(), vfs.OS().(vfs.Native), dir) {
 		t.Fatal("\"clean\" knows it")
 	}
-	_, err = Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+	_, err = Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 	if !errors.Is(err, ErrCorrupt) {
 		t.Errorf("the start says %v", err)
 	}
@@ -195,7 +195,7 @@ func TestUnfinishedCopyIsThrownAway(t *testing.T) {
 		if err := os.WriteFile(statePath(dir)+".new", content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+		s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 		if err != nil {
 			t.Fatalf("%s: %v", left, err)
 		}
@@ -220,7 +220,7 @@ func TestCleanEndIsOnDisk(t *testing.T) {
 	disk := crashfs.New(t.TempDir())
 	o := Options{Dir: "/d/QM", FS: disk, SegmentSize: minSegmentSize}
 	for i := range 2 {
-		s, err := Open(o)
+		s, err := Start(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -267,7 +267,7 @@ func (f fullLater) Durable(name string, commit func() error) error {
 func TestCopyWithoutRoom(t *testing.T) {
 	dir := mostlyFree(t)
 	before := stateSize(t, dir)
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize, FS: fullLater{vfs.OS(), vfs.OS().(vfs.Native)}})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize, FS: fullLater{vfs.OS(), vfs.OS().(vfs.Native)}})
 	if err != nil {
 		t.Fatal(err)
 	}

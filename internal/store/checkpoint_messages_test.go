@@ -31,7 +31,7 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 		return false
 	}})
 	o := store.Options{Dir: t.TempDir(), FS: fsys, Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40, CacheBytes: 1}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 	if err := s.Close(store.Quiesce, nil); err != nil {
 		t.Fatal(err)
 	}
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatal(err)
 	}
 	check("after a start")

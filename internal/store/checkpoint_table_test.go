@@ -20,7 +20,7 @@ func TestCheckpointOfALargeTable(t *testing.T) {
 	const entries, group = 12_000, 500
 	dir := t.TempDir()
 	o := store.Options{Dir: dir, FS: vfs.OS(), Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestCheckpointOfALargeTable(t *testing.T) {
 	if err := s.Close(store.Quiesce, nil); err != nil {
 		t.Fatal(err)
 	}
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatal(err)
 	}
 	check("after a start", second)

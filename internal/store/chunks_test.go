@@ -49,7 +49,7 @@ func TestQueuedBodyIsWrittenAtMost2Point3Times(t *testing.T) {
 	const total = 32 << 20
 	for _, size := range []int{200 << 10, 2 << 20} {
 		disk := countingFS{vfs.OS(), vfs.OS().(vfs.Native), new(atomic.Int64)}
-		s, err := openLog(Options{Dir: t.TempDir(), FS: disk, CheckpointEvery: time.Hour, CopyBodies: true})
+		s, err := startLog(Options{Dir: t.TempDir(), FS: disk, CheckpointEvery: time.Hour, CopyBodies: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func TestQueuedBodyIsWrittenAtMost2Point3Times(t *testing.T) {
 
 func TestCheckpointWritesALongBodyAboutOnce(t *testing.T) {
 	const size, count = 1 << 20, 12
-	s, err := openLog(Options{Dir: t.TempDir(), CheckpointEvery: time.Hour, CopyBodies: true})
+	s, err := startLog(Options{Dir: t.TempDir(), CheckpointEvery: time.Hour, CopyBodies: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestUnchunkedLongBodiesStayReadable(t *testing.T) {
 	defer func() { chunkFrom = current }()
 	run := func(tx *Tx, wantFormat int, want ...Seq) {
 		t.Helper()
-		s, err := openLog(Options{Dir: dir, CheckpointEvery: time.Hour, CopyBodies: true})
+		s, err := startLog(Options{Dir: dir, CheckpointEvery: time.Hour, CopyBodies: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 // filled makes a store with n messages of 3 kB in its state file, ended as m says.
 func filled(t *testing.T, dir string, n int, m StopMode) {
 	t.Helper()
-	s, err := Open(Options{Dir: dir, CopyBodies: true, SegmentSize: minSegmentSize, LogSegments: 1000, CheckpointBytes: 1 << 40})
+	s, err := Start(Options{Dir: dir, CopyBodies: true, SegmentSize: minSegmentSize, LogSegments: 1000, CheckpointBytes: 1 << 40})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestStartAfterACleanEndReadsNoBodies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestDamagedBodyAfterACleanEnd(t *testing.T) {
 			if ps, err := Check(dir, nil); err != nil || len(ps) == 0 {
 				t.Fatalf("check finds %v, %v", ps, err)
 			}
-			s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+			s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -202,7 +202,7 @@ func TestDamagedFreeList(t *testing.T) {
 // emptied removes the first n messages of filled, has a checkpoint and ends.
 func emptied(t *testing.T, dir string, n int, m StopMode) {
 	t.Helper()
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestStateFileShrinks(t *testing.T) {
 	for _, m := range []StopMode{Preempt, Immediate} {
 		emptied(t, dir, 990, m)
 	}
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ type delayRig struct {
 
 func newDelayRig(t *testing.T, fs vfs.FS) *delayRig {
 	clk := clock.NewFake(time.Unix(1_000_000, 0))
-	s, err := Open(Options{Dir: t.TempDir(), FS: fs, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
+	s, err := Start(Options{Dir: t.TempDir(), FS: fs, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
 	if err != nil {
 		t.Fatal(err)
 	}

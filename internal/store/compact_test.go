@@ -58,7 +58,7 @@ func remainder(s store.Store) error {
 func openWithoutAutoCheckpoint(t *testing.T, o store.Options) store.Store {
 	t.Helper()
 	o.CheckpointBytes, o.CopyBodies = 1<<40, true
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}

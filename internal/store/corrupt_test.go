@@ -167,7 +167,7 @@ func TestCorruptLog(t *testing.T) {
 	if err := os.WriteFile(name, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = store.Open(store.Options{Dir: dir})
+	_, err = store.Start(store.Options{Dir: dir})
 	if !errors.Is(err, store.ErrCorrupt) || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), "offset") {
 		t.Fatalf("open: %v", err)
 	}
@@ -176,7 +176,7 @@ func TestCorruptLog(t *testing.T) {
 		t.Fatalf("check: %v, %v", ps, err)
 	}
 	said := ""
-	s, err = store.Open(store.Options{Dir: dir, AcceptLoss: true, Notice: func(n store.Notice) { said += n.Text }})
+	s, err = store.Start(store.Options{Dir: dir, AcceptLoss: true, Notice: func(n store.Notice) { said += n.Text }})
 	if err != nil {
 		t.Fatalf("accept loss: %v", err)
 	}
@@ -214,12 +214,12 @@ func TestLostSegment(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "log", "0000000000000001.seg")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Open(store.Options{Dir: dir}); !errors.Is(err, store.ErrCorrupt) {
+	if _, err := store.Start(store.Options{Dir: dir}); !errors.Is(err, store.ErrCorrupt) {
 		t.Fatalf("open: %v", err)
 	}
 	for range 2 {
 		var err error
-		if s, err = store.Open(store.Options{Dir: dir, AcceptLoss: true}); err != nil {
+		if s, err = store.Start(store.Options{Dir: dir, AcceptLoss: true}); err != nil {
 			t.Fatalf("accept loss: %v", err)
 		}
 		if _, err := s.Get(store.TableMeta, []byte("old")); err != nil {
@@ -250,7 +250,7 @@ func TestFormat(t *testing.T) {
 	dir := t.TempDir()
 	s := openLog(t, dir)
 	commit(t, s, "k")
-	if _, err := store.Open(store.Options{Dir: dir}); !errors.Is(err, vfs.ErrLocked) || !strings.Contains(err.Error(), dir) {
+	if _, err := store.Start(store.Options{Dir: dir}); !errors.Is(err, vfs.ErrLocked) || !strings.Contains(err.Error(), dir) {
 		t.Fatalf("second opener: %v", err)
 	}
 	if _, err := store.Check(dir, nil); !errors.Is(err, vfs.ErrLocked) {
@@ -262,7 +262,7 @@ func TestFormat(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "meta", "format"), []byte("qmgrd-store 99\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Open(store.Options{Dir: dir}); err == nil || !strings.Contains(err.Error(), "format 99") {
+	if _, err := store.Start(store.Options{Dir: dir}); err == nil || !strings.Contains(err.Error(), "format 99") {
 		t.Fatalf("a newer format: %v", err)
 	}
 	if _, err := store.Check(filepath.Join(dir, "nowhere"), nil); err == nil {
@@ -308,7 +308,7 @@ func TestCorruptKeptFile(t *testing.T) {
 		}
 		for start := range 2 {
 			var said []string
-			s, err := store.Open(store.Options{Dir: dir, Notice: func(n store.Notice) { said = append(said, n.Text) }})
+			s, err := store.Start(store.Options{Dir: dir, Notice: func(n store.Notice) { said = append(said, n.Text) }})
 			if err != nil {
 				t.Fatalf("%s: %v", what, err)
 			}
@@ -347,7 +347,7 @@ func TestCheckSaysWhatStartRefuses(t *testing.T) {
 		},
 	} {
 		dir := t.TempDir()
-		s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointBytes: 1 << 40})
+		s, err := store.Start(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointBytes: 1 << 40})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -363,7 +363,7 @@ func TestCheckSaysWhatStartRefuses(t *testing.T) {
 		if ps, err := store.Check(dir, nil); err != nil || len(ps) != 1 || !strings.Contains(ps[0].File, "big") {
 			t.Errorf("%s: check: %v, %v", what, ps, err)
 		}
-		if s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointBytes: 1 << 40}); err == nil {
+		if s, err := store.Start(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointBytes: 1 << 40}); err == nil {
 			s.Close(store.Preempt, nil)
 			t.Errorf("%s: the start took it", what)
 		}
@@ -392,7 +392,7 @@ func TestCorruptMetaHeader(t *testing.T) {
 		t.Fatalf("check: %v, %v", ps, err)
 	}
 	said := ""
-	s, err = store.Open(store.Options{Dir: dir, Notice: func(n store.Notice) { said += n.Text }})
+	s, err = store.Start(store.Options{Dir: dir, Notice: func(n store.Notice) { said += n.Text }})
 	if err != nil {
 		t.Fatal(err)
 	}

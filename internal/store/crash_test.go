@@ -34,11 +34,11 @@ func opts(f vfs.FS, dir string) store.Options {
 }
 
 var kinds = []kind{
-	{"log", func(f vfs.FS, dir string) (store.Store, error) { return store.Open(opts(f, dir)) }},
+	{"log", func(f vfs.FS, dir string) (store.Store, error) { return store.Start(opts(f, dir)) }},
 	{"pinning", func(f vfs.FS, dir string) (store.Store, error) {
 		o := opts(f, dir)
 		o.CopyBodies = false
-		return store.Open(o)
+		return store.Start(o)
 	}},
 }
 

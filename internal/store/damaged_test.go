@@ -76,7 +76,7 @@ func TestDamagedLargeTableEntryIsFoundAtStart(t *testing.T) {
 	tx.Set(store.TableRetained, []byte("t"), value)
 	noError(t, s.Submit(&tx).Wait(t.Context()), s.Close(store.Preempt, nil))
 	damage(t, o.Dir, value)
-	if _, err := store.Open(o); !errors.Is(err, store.ErrCorrupt) {
+	if _, err := store.Start(o); !errors.Is(err, store.ErrCorrupt) {
 		t.Fatal(err)
 	}
 	o.AcceptLoss = true

@@ -19,7 +19,7 @@ func TestDrainOfADiskThatOthersFill(t *testing.T) {
 	testtier.Long(t)
 	efs := errfs.New(vfs.OS())
 	efs.SetRoom(64 << 20)
-	s, err := store.Open(store.Options{Dir: t.TempDir(), FS: efs, Clock: clock.NewFake(time.Unix(0, 0))})
+	s, err := store.Start(store.Options{Dir: t.TempDir(), FS: efs, Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)
 	}

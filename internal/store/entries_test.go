@@ -72,7 +72,7 @@ func toBytes(in []string) (out [][]byte) {
 func TestReadAll(t *testing.T) {
 	testtier.Long(t)
 	o := Options{Dir: t.TempDir()}
-	st, err := Open(o)
+	st, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func TestFailedSyncNeverRepeatsASavedMessage(t *testing.T) {
 				noError(t, s.Submit(&tx).Wait(t.Context()), putOne(s, 1, 100))
 				faults.Set(&errfs.Rule{Kind: call, N: n, Err: syscall.EIO})
 				_ = s.Close(store.Immediate, keepAll)
-				s, err := store.Open(o)
+				s, err := store.Start(o)
 				hits = faults.Hits()
 				faults.Set(nil)
 				if err != nil {
@@ -91,7 +91,7 @@ func TestCrashAfterAFailedSyncOfTheStateFile(t *testing.T) {
 		}
 		_ = s.Close(store.Preempt, nil)
 		disk.CrashAt(n)
-		s, err := store.Open(o)
+		s, err := store.Start(o)
 		if err == nil {
 			_ = s.Close(store.Preempt, nil)
 		}

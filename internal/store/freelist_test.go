@@ -116,7 +116,7 @@ func TestStateFileOfWhichHalfIsFree(t *testing.T) {
 	filled(t, dir, 400, Immediate)
 	emptied(t, dir, 200, Immediate)
 	before := stateSize(t, dir)
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize})
+	s, err := Start(Options{Dir: dir, SegmentSize: minSegmentSize})
 	if err != nil {
 		t.Fatal(err)
 	}

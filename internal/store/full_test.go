@@ -56,7 +56,7 @@ func TestFullDisk(t *testing.T) {
 	efs.SetRoom(2 << 20)
 	o := store.Options{Dir: dir, FS: efs, SegmentSize: 256 << 10, LogSegments: 64, Clock: clock.NewFake(time.Unix(0, 0)),
 		CheckpointBytes: 1 << 40}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestFullDisk(t *testing.T) {
 	if err := s.Close(store.Preempt, nil); err != nil {
 		t.Fatal(err)
 	}
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatalf("start on a full disk: %v", err)
 	}
 	if err := errors.Join(s.Checkpoint(context.Background()), store.Reclaim(s)); err != nil { // as the background goroutine does
@@ -108,7 +108,7 @@ func TestLogIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	o := store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 3, CheckpointBytes: 1 << 40,
 		Clock: clock.NewFake(time.Unix(0, 0))}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestLogIsBounded(t *testing.T) {
 func TestCheckpointByTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clk := clock.NewFake(time.Unix(0, 0))
-		s, err := store.Open(store.Options{Dir: t.TempDir(), SegmentSize: 64 << 10, Clock: clk})
+		s, err := store.Start(store.Options{Dir: t.TempDir(), SegmentSize: 64 << 10, Clock: clk})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +173,7 @@ func TestKeptMessagesOnAFullDisk(t *testing.T) {
 		efs.SetRoom(2 << 20)
 		o := store.Options{Dir: dir, FS: efs, SegmentSize: 256 << 10, LogSegments: 64, Clock: clock.NewFake(time.Unix(0, 0)),
 			CheckpointBytes: 1 << 40}
-		s, err := store.Open(o)
+		s, err := store.Start(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,7 +199,7 @@ func TestKeptMessagesOnAFullDisk(t *testing.T) {
 			t.Fatalf("close: %v (checkpoint %v)", cerr, err)
 		}
 		efs.SetRoom(1 << 20)
-		if s, err = store.Open(o); err != nil {
+		if s, err = store.Start(o); err != nil {
 			t.Fatal(err)
 		}
 		if r, err := s.Read(7, 1); err != nil || len(r.Body) != size {
@@ -216,7 +216,7 @@ func TestDropOnAFullDisk(t *testing.T) {
 	testtier.Long(t)
 	efs := errfs.New(vfs.OS())
 	efs.SetRoom(2 << 20)
-	s, err := store.Open(store.Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, LogSegments: 64,
+	s, err := store.Start(store.Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, LogSegments: 64,
 		Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40})
 	if err != nil {
 		t.Fatal(err)

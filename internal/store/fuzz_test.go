@@ -236,7 +236,7 @@ func (n nativeFile) Durable(_ string, fn func() error) error               { ret
 // Anything at all as a state file: the page walk reports or finds nothing, and never panics or runs away.
 func FuzzPages(f *testing.F) {
 	dir := f.TempDir()
-	st, err := Open(Options{Dir: dir})
+	st, err := Start(Options{Dir: dir})
 	if err != nil {
 		f.Fatal(err)
 	}

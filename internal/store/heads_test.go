@@ -14,7 +14,7 @@ import (
 // another head there, and some more messages in the log.
 func deepStore(t *testing.T, dir string, n int) (want map[Seq]string) {
 	t.Helper()
-	s, err := Open(Options{Dir: dir, LogSegments: 1000})
+	s, err := Start(Options{Dir: dir, LogSegments: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestLiveOfADeepQueue(t *testing.T) {
 	testtier.Long(t)
 	dir := t.TempDir()
 	want := deepStore(t, dir, 20_000)
-	s, err := Open(Options{Dir: dir})
+	s, err := Start(Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestDamagedHeads(t *testing.T) {
 		if ps, err := Check(dir, nil); err != nil || len(ps) == 0 {
 			t.Errorf("%s: check: %v, %v", what, ps, err)
 		}
-		s, err := Open(Options{Dir: dir})
+		s, err := Start(Options{Dir: dir})
 		if err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}

@@ -72,7 +72,7 @@ func TestHiddenRecords(t *testing.T) {
 			if err != nil || len(ps) == 0 {
 				t.Errorf("%v: %s: check finds %v, %v", mode, c.what, ps, err)
 			}
-			s, err := store.Open(store.Options{Dir: dir})
+			s, err := store.Start(store.Options{Dir: dir})
 			if err == nil {
 				err = s.Live(func(store.Live) error { return nil })
 				_ = s.Close(store.Preempt, nil)
@@ -121,7 +121,7 @@ func TestHiddenSubtree(t *testing.T) {
 		if err := s.Close(mode, func(store.QID) bool { return false }); err != nil {
 			t.Fatal(err)
 		}
-		if s, err := store.Open(store.Options{Dir: dir}); err != nil {
+		if s, err := store.Start(store.Options{Dir: dir}); err != nil {
 			t.Fatalf("%v: %v", mode, err)
 		} else if err := s.Close(mode, func(store.QID) bool { return false }); err != nil {
 			t.Fatal(err)
@@ -152,7 +152,7 @@ func TestHiddenSubtree(t *testing.T) {
 		if err := os.WriteFile(name, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s, err = store.Open(store.Options{Dir: dir})
+		s, err = store.Start(store.Options{Dir: dir})
 		if !errors.Is(err, store.ErrCorrupt) {
 			t.Errorf("%v: the start says %v", mode, err)
 		}

@@ -23,16 +23,6 @@ const (
 
 func keptSpillPath(dir string) string { return keptPath(dir) + ".spill" }
 
-// KeptBytes returns the size of the files with the nonpersistent messages of a closed store. A read-only store loads them all.
-func KeptBytes(dir string) (n int64) {
-	for _, name := range []string{keptPath(dir), keptSpillPath(dir)} {
-		if info, err := vfs.OS().Stat(name); err == nil {
-			n += info.Size()
-		}
-	}
-	return n
-}
-
 // spillRef is the header of a record of queue 0 in the kept file. The record's body, if any, replaces the message's header.
 type spillRef struct {
 	q       QID

@@ -33,6 +33,16 @@ func (r *spillRig) stop() (inPlace bool) {
 	return inPlace
 }
 
+// keptBytes returns the size of the files with the saved messages.
+func keptBytes(dir string) (n int64) {
+	for _, name := range []string{keptPath(dir), keptSpillPath(dir)} {
+		if info, err := os.Stat(name); err == nil {
+			n += info.Size()
+		}
+	}
+	return n
+}
+
 func (r *spillRig) stopInPlace() {
 	r.Helper()
 	if !r.stop() {
@@ -67,8 +77,8 @@ func TestStopLeavesALargeBacklogInPlace(t *testing.T) {
 	r.ok(r.s.Close(Immediate, keepAll))
 	info, err := os.Stat(keptPath(r.opt.Dir))
 	r.ok(err)
-	if read = r.disk.read.Load() - read; read > 0 || info.Size() > filePage || KeptBytes(r.opt.Dir) < 18<<20 {
-		t.Errorf("the stop has read %d bytes, and written %d of %d", read, info.Size(), KeptBytes(r.opt.Dir))
+	if read = r.disk.read.Load() - read; read > 0 || info.Size() > filePage || keptBytes(r.opt.Dir) < 18<<20 {
+		t.Errorf("the stop has read %d bytes, and written %d of %d", read, info.Size(), keptBytes(r.opt.Dir))
 	}
 	r.wantFormat(formatKeptSpill)
 	for _, r.opt.ReadOnly = range []bool{true, false} {
@@ -77,8 +87,8 @@ func TestStopLeavesALargeBacklogInPlace(t *testing.T) {
 		r.ok(r.s.Close(Preempt, nil))
 	}
 	r.open()
-	if n, _ := r.s.vol.stats(); n > 0 || KeptBytes(r.opt.Dir) > 0 {
-		t.Errorf("%d messages and %d bytes are left after a preemptive stop", n, KeptBytes(r.opt.Dir))
+	if n, _ := r.s.vol.stats(); n > 0 || keptBytes(r.opt.Dir) > 0 {
+		t.Errorf("%d messages and %d bytes are left after a preemptive stop", n, keptBytes(r.opt.Dir))
 	}
 }
 
@@ -256,11 +266,11 @@ func TestConversionsKeepABacklogThatWasLeftInPlace(t *testing.T) {
 	r.stopInPlace()
 	r.ok(Replicate(r.opt, Applied{}))
 	r.wantFormat(formatReplicated)
-	if n := KeptBytes(r.opt.Dir); n > 0 {
+	if n := keptBytes(r.opt.Dir); n > 0 {
 		t.Errorf("the replicated store has %d bytes in kept files", n)
 	}
 	r.ok(Unreplicate(r.opt))
-	r.wantFormat(formatKeptSpill)
+	r.wantFormat(formatChunks)
 	r.open()
 	m.checkAll()
 }
@@ -332,7 +342,7 @@ func (r *faultRig) cutPower(keep crashfs.Keep, seed int) {
 
 // tryOpen reports whether the store has started.
 func (r *faultRig) tryOpen() bool {
-	s, err := openLog(r.opt)
+	s, err := startLog(r.opt)
 	if err == nil {
 		r.s = s
 	}

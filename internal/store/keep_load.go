@@ -17,9 +17,6 @@ import (
 // and dropped, because nonpersistent messages must not keep a queue manager down.
 func (s *logStore) takeKept() error {
 	fsys, name := s.opt.FS, keptPath(s.opt.Dir)
-	if s.opt.ReadOnly {
-		return browseKept(fsys, s.opt.Dir, s.state.describe, s.vol.loadToMemory)
-	}
 	said, err := s.state.keptSaid()
 	if err != nil {
 		return err
@@ -108,8 +105,12 @@ func (v *volatile) loadToMemory(r keptRecord) {
 
 // loadAsExtent leaves a message in the kept file.
 func (v *volatile) loadAsExtent(r keptRecord) {
-	at := extent{r.off, uint32(len(r.head)), uint32(len(r.body)), crc32.Checksum(r.head, castagnoli), crc32.Checksum(r.body, castagnoli)}
-	v.loadSpilled(r, spillRef{at: at, adopted: true})
+	v.loadSpilled(r, spillRef{at: r.extent(), adopted: true})
+}
+
+// extent returns the place of a message that is in the kept file.
+func (r keptRecord) extent() extent {
+	return extent{r.off, uint32(len(r.head)), uint32(len(r.body)), crc32.Checksum(r.head, castagnoli), crc32.Checksum(r.body, castagnoli)}
 }
 
 // loadSpilled adds a message that is in the future spill file. They come in the order of their offsets.

@@ -205,9 +205,6 @@ func (s *logStore) allocateKept() {
 	}
 }
 
-// beyondNewKept returns what remains of a need that can use the space of the next kept file.
-func (s *logStore) beyondNewKept(needs int64) int64 { return max(needs-s.keptAllocated.Load(), 0) }
-
 // resizeNewKept leaves the size unchanged if the file cannot grow.
 func (s *logStore) resizeNewKept(needs int64) {
 	has := s.keptAllocated.Load()

@@ -132,8 +132,17 @@ func TestConversionsCountTheSpaceOfRestoredMessages(t *testing.T) {
 	saved := func(tx *Tx) {
 		tx.Set(tableSaved, be.AppendUint64(be.AppendUint32(nil, 1), 1000), append(le.AppendUint32(nil, 0), 'x'))
 	}
-	if err := FinishUnreplicate(stopped(4<<20, saved)); err != nil {
-		t.Errorf("FinishUnreplicate: %v", err)
+	for room, fits := range map[int64]bool{4 << 20: false, 12 << 20: true} { // the old file stays until the new one is complete
+		o := stopped(room, saved)
+		if err := FinishUnreplicate(o); isFull(err) == fits || fits && err != nil {
+			t.Errorf("FinishUnreplicate with %d bytes: %v", room, err)
+		}
+		o.FS.(*spillDisk).SetRoom(-1)
+		h := &handLog{t: t, opt: o}
+		h.ok(FinishUnreplicate(o))
+		if n := h.openOrdinary().Stats().MemoryMessages; n != 401 {
+			t.Errorf("with %d bytes, %d of 401 messages are left", room, n)
+		}
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *logStore) keepMessages(keep func(QID) bool, freeSpace func()) error {
 	}
 	s.vol.dropAllBut(queues)
 	w := &keptWriter{vol: s.vol, freeSpace: freeSpace, message: make([]byte, copyBuffer), lost: map[QID]bool{}}
-	if err := w.writeFile(s.opt.FS, s.opt.Dir, s.keepSpillFile); err != nil {
+	if err := w.writeMessages(s.opt.FS, s.opt.Dir, s.keepSpillFile); err != nil {
 		_ = errors.Join(s.opt.FS.Remove(newKeptPath(s.opt.Dir)), removeUnusedKeptSpill(s.opt.FS, s.opt.Dir)) // a start removes them too
 		return &KeepError{queues, err}
 	}
@@ -115,8 +115,22 @@ type keptWriter struct {
 	cause error // of the first loss
 }
 
-func (w *keptWriter) writeFile(fsys vfs.FS, dir string, keepSpillFile func([]keptMessage, vfs.File) bool) error {
+func (w *keptWriter) writeMessages(fsys vfs.FS, dir string, keepSpillFile func([]keptMessage, vfs.File) bool) error {
 	inMemory, spilled, spillFile := w.vol.toSave()
+	return w.writeFile(fsys, dir, func() error {
+		inPlace := w.vol.worthKeeping(spilled, spillFile) && w.allocateWithReferences(len(spilled)) && keepSpillFile(spilled, spillFile)
+		if inPlace {
+			w.addReferences(spilled)
+		} else {
+			w.moveSpilled(spilled, spillFile)
+		}
+		w.add(inMemory, func() {})
+		return nil
+	})
+}
+
+// writeFile durably replaces the kept file with one that has the records of fill, unless that fails.
+func (w *keptWriter) writeFile(fsys vfs.FS, dir string, fill func() error) error {
 	err := w.withSpace(func() (err error) {
 		w.f, err = fsys.OpenFile(newKeptPath(dir), os.O_RDWR|os.O_CREATE, 0o600)
 		return err
@@ -126,13 +140,9 @@ func (w *keptWriter) writeFile(fsys vfs.FS, dir string, keepSpillFile func([]kep
 	}
 	w.f = vfs.WithSmallExtents(w.f) // it may become the next spill file
 	if err = w.write(0, []byte(keptMagic)); err == nil {
-		inPlace := w.vol.worthKeeping(spilled, spillFile) && w.allocateWithReferences(len(spilled)) && keepSpillFile(spilled, spillFile)
-		if inPlace {
-			w.addReferences(spilled)
-		} else {
-			w.moveSpilled(spilled, spillFile)
-		}
-		w.add(inMemory, func() {})
+		err = fill()
+	}
+	if err == nil {
 		err = cmp.Or(w.write(0), w.f.Truncate(w.off+keptHeaderLen), w.f.Sync())
 	}
 	if err = errors.Join(err, w.f.Close()); err != nil {
@@ -170,14 +180,19 @@ func (w *keptWriter) add(messages []keptMessage, allRead func()) {
 		switch {
 		case err != nil:
 			w.noteLoss(err, m.q)
-		case !ok:
-		case len(rec.Body) > copyBuffer:
-			w.noteLoss(w.write(1, appendKeptHead(nil, m.q, m.s, rec), rec.Body), m.q)
-		default:
-			w.buffer(m.q, m.q, m.s, rec)
+		case ok:
+			w.addRecord(m.q, m.s, rec)
 		}
 	}
 	w.flush()
+}
+
+func (w *keptWriter) addRecord(q QID, s Seq, rec Rec) {
+	if len(rec.Body) > copyBuffer {
+		w.noteLoss(w.write(1, appendKeptHead(nil, q, s, rec), rec.Body), q)
+	} else {
+		w.buffer(q, q, s, rec)
+	}
 }
 
 // buffer adds a record for a message of a queue. The record has the queue number recorded.

@@ -20,7 +20,7 @@ const killEnv = "QMGRD_STORE_KILL_DIR"
 
 // killChild works on the store until it is killed. It prints a line for what was acknowledged, after it was.
 func killChild(dir string) {
-	s, err := store.Open(store.Options{Dir: dir, SegmentSize: 256 << 10, CheckpointBytes: 128 << 10})
+	s, err := store.Start(store.Options{Dir: dir, SegmentSize: 256 << 10, CheckpointBytes: 128 << 10})
 	if err != nil {
 		fmt.Println("error", err)
 		os.Exit(3)
@@ -78,7 +78,7 @@ func TestKill(t *testing.T) {
 	acked := map[store.QID]store.Seq{}
 	for round := range seeds(t, 8, 200) {
 		killRound(t, dir, time.Duration(rnd.IntN(120))*time.Millisecond, acked)
-		s, err := store.Open(store.Options{Dir: dir, SegmentSize: 256 << 10, CheckpointBytes: 128 << 10})
+		s, err := store.Start(store.Options{Dir: dir, SegmentSize: 256 << 10, CheckpointBytes: 128 << 10})
 		if err != nil {
 			t.Fatalf("round %d: open: %v", round, err)
 		}

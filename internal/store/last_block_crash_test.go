@@ -46,7 +46,7 @@ func openFullLog(disk *crashfs.FS, room int64) (*fullLog, error) {
 	f.o = store.Options{Dir: "/d/QM", FS: f.efs, SegmentSize: 64 << 10, LogSegments: 64, CheckpointBytes: 1 << 40,
 		Clock: clock.NewFake(time.Unix(0, 0))}
 	var err error
-	f.s, err = store.Open(f.o)
+	f.s, err = store.Start(f.o)
 	return f, err
 }
 
@@ -95,7 +95,7 @@ func (f *fullLog) takeAll(ends bool) error {
 			if err := f.s.Close(store.StopMode(i%3), nil); err != nil {
 				return fmt.Errorf("close: %w", err)
 			}
-			s, err := store.Open(f.o)
+			s, err := store.Start(f.o)
 			if err != nil {
 				return fmt.Errorf("open: %w", err)
 			}

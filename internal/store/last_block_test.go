@@ -42,7 +42,7 @@ func TestTakeWithoutAFreeBlock(t *testing.T) {
 			efs.SetRoom(3<<20 + 512<<10) // with the free pages that the state file keeps
 			o := store.Options{Dir: dir, FS: efs, SegmentSize: tt.segment, LogSegments: 64,
 				Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40}
-			s, err := store.Open(o)
+			s, err := store.Start(o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -69,7 +69,7 @@ func TestTakeWithoutAFreeBlock(t *testing.T) {
 				if err := s.Close(mode, nil); err != nil {
 					t.Fatal(err)
 				}
-				if s, err = store.Open(o); err != nil {
+				if s, err = store.Start(o); err != nil {
 					t.Fatalf("start on a full disk: %v", err)
 				}
 			}

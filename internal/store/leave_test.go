@@ -14,7 +14,7 @@ import (
 // since it froze, though it cannot bring over what is new.
 func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 	efs := errfs.New(vfs.OS())
-	st, err := Open(Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40,
+	st, err := Start(Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40,
 		Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,10 @@ func (s *logStore) walkLive(src *liveView, fn func(Live) error) error {
 	if err != nil {
 		return err
 	}
-	qs = append(qs, slices.DeleteFunc(s.vol.qids(), func(q QID) bool { return q == StashQID })...)
+	if err := s.view.load(); err != nil {
+		return err
+	}
+	qs = append(qs, slices.DeleteFunc(append(s.vol.qids(), s.view.qids()...), func(q QID) bool { return q == StashQID })...)
 	qs = append(qs, s.delta.qids()...)
 	slices.Sort(qs)
 	defer s.state.forget()
@@ -78,7 +81,11 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 	src.selectQueue(q)
 	st := &storedLive{s: s.state, r: r, q: q, src: src, expander: &heads.expander}
 	logged := func(Seq) ([]Live, error) { return src.next() }
-	return mergeLive([]*cursor{{fill: st.from}, s.vol.cursor(q), {fill: logged}}, fn)
+	nonpersistent := s.vol.cursor(q)
+	if s.view != nil {
+		nonpersistent = s.view.cursor(q)
+	}
+	return mergeLive([]*cursor{{fill: st.from}, nonpersistent, {fill: logged}}, fn)
 }
 
 // mergeLive calls fn for the messages of all cursors, in order.

@@ -34,6 +34,7 @@ type logStore struct {
 	state *state
 	vol   *volatile
 	spill *spill
+	view  *savedView // nil in a started store, which has the saved messages in vol
 
 	closed atomic.Bool
 	failed chan struct{}
@@ -390,6 +391,9 @@ func (s *logStore) read(q QID, sq Seq, buf []byte, inMemory func(Rec) Rec) (Rec,
 		rec, err := s.readOnce(q, sq, buf)
 		if err != nil && IsDamage(err) {
 			s.noteDamaged(messageKey{q, sq}, err)
+		}
+		if s.view != nil && errors.Is(err, ErrNotFound) {
+			return s.view.read(q, sq)
 		}
 		if !errors.Is(err, errMoved) {
 			return rec, err

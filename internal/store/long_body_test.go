@@ -10,7 +10,7 @@ import (
 func TestLongBodiesAreReplayedFromTheLog(t *testing.T) {
 	o, data := store.Options{Dir: t.TempDir()}, bytes.Repeat([]byte("seven b"), 1<<20)
 	sizes := []int{1<<20 + 1, 4 << 20, 4<<20 + 1}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestLongBodiesAreReplayedFromTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Close(store.Preempt, nil)
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close(store.Preempt, nil)

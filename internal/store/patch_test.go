@@ -181,7 +181,7 @@ func salvageCopy(t *testing.T, o Options, file string, damaged []byte, want map[
 	if problems, err := Check(o.Dir, nil); err != nil || len(problems) == 0 {
 		t.Fatalf("the check finds nothing: %v", err)
 	}
-	s, err := Open(o)
+	s, err := Start(o)
 	if err == nil {
 		_, err = readCopies(s)
 		noErrors(t, s.Close(Preempt, nil))
@@ -193,7 +193,7 @@ func salvageCopy(t *testing.T, o Options, file string, damaged []byte, want map[
 	if problems, err := Check(o.Dir, nil); err != nil || len(problems) > 0 {
 		t.Fatal(problems, err)
 	}
-	s, err = Open(o)
+	s, err = Start(o)
 	noErrors(t, err)
 	defer s.Close(Preempt, nil)
 	if got, err := readCopies(s); err != nil || !maps.Equal(got, want) {

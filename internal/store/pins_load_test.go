@@ -34,7 +34,7 @@ func TestPinsMatchTheStoredReferences(t *testing.T) {
 	slices.SortStableFunc(bodies, func(a, b pinnedBody) int { return int(a.q) - int(b.q) })
 
 	o := Options{FS: vfs.OS(), Dir: t.TempDir()}
-	created, err := Open(o)
+	created, err := Start(o)
 	must(err)
 	must(created.Close(Immediate, nil))
 	s, err := openState(o)

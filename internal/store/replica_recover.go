@@ -68,7 +68,7 @@ func OpenReplica(o Options) (*ReplicaLog, error) {
 		return nil, err
 	}
 	o.replicated, o.verify = true, true
-	s, err := openLog(o)
+	s, err := startLog(o)
 	if err != nil {
 		return nil, err
 	}

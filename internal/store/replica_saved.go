@@ -125,14 +125,22 @@ func (s *logStore) restoreBatch(ctx context.Context, batch []savedMessage, repor
 
 func (s *logStore) clearSaved() error {
 	t := &Tx{}
+	commit := func() error {
+		removals := t
+		t = &Tx{}
+		return s.Commit(context.Background(), removals)
+	}
 	err := s.Range(tableSaved, nil, nil, func(key, _ []byte) error {
 		t.Unset(tableSaved, slices.Clone(key))
-		return nil
+		if t.Len() < savedBatchMessages {
+			return nil
+		}
+		return commit()
 	})
-	if err == nil {
-		err = s.Commit(context.Background(), t)
+	if err != nil {
+		return err
 	}
-	return err
+	return commit()
 }
 
 // BetterSuccessor reports whether the saved messages do not fit on this instance but do on a replica, or whether a checkpoint could

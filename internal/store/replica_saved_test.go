@@ -14,7 +14,7 @@ import (
 )
 
 func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
-	opened, err := Open(Options{Dir: t.TempDir(), MemoryLimit: 1})
+	opened, err := Start(Options{Dir: t.TempDir(), MemoryLimit: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,22 +75,26 @@ func restoreAmongCheckpoints(t *testing.T, s *logStore, want int) {
 // A checkpoint during the restore rewrites saved messages beside those that have left the table, which makes the state file grow.
 // Each operation gets the least space with which it proceeds.
 func TestSpaceToRestoreIncludesCheckpoints(t *testing.T) {
-	for name, prepare := range map[string]func(*handLog, *errfs.FS) *logStore{
-		"takeover": func(h *handLog, disk *errfs.FS) *logStore {
+	for name, run := range map[string]func(h *handLog, disk *errfs.FS, count int){
+		"takeover": func(h *handLog, disk *errfs.FS, count int) {
 			disk.SetRoom(1e6)
 			disk.SetRoom(1e6 + h.SpaceMissingToRestore(1<<30))
-			return h.s
+			restoreAmongCheckpoints(h.t, h.s, count)
 		},
-		"conversion": func(h *handLog, disk *errfs.FS) *logStore {
+		"conversion": func(h *handLog, disk *errfs.FS, count int) {
 			h.ok(errors.Join(h.Close(), writeFormat(h.opt.FS, h.opt.Dir, formatChunks)))
-			s := h.openOrdinary()
+			s, err := openLog(h.opt)
+			h.ok(err)
 			for room := int64(1e6); room < 64e6; room += 200_000 {
 				disk.SetRoom(room)
-				if s.checkSpaceForKeptFile() == nil {
+				if s.checkSpaceForKeptFile(0) == nil {
 					break
 				}
 			}
-			return s
+			h.ok(errors.Join(s.moveSavedToKeptFile(), s.Close(Immediate, nil)))
+			if n := h.openOrdinary().Stats().MemoryMessages; n != uint64(count) {
+				h.t.Errorf("%d of %d messages were converted", n, count)
+			}
 		},
 	} {
 		for _, c := range []struct{ count, size int }{{6, 300_000}, {2, 1e6}, {4, 1e6}, {6, 1e6}} {
@@ -102,7 +106,7 @@ func TestSpaceToRestoreIncludesCheckpoints(t *testing.T) {
 				h.activateWith(ampleReplicaSpace())
 				h.ReleaseStopSpace()
 				h.checkpoint()
-				restoreAmongCheckpoints(t, prepare(h, disk), c.count)
+				run(h, disk, c.count)
 			})
 		}
 	}

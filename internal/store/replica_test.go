@@ -286,7 +286,7 @@ func TestSalvageMakesAReplicatedStoreOrdinary(t *testing.T) {
 	}
 	var notices []string
 	h.ok(Salvage(Options{Dir: h.opt.Dir, Notice: func(n Notice) { notices = append(notices, n.Text) }}))
-	st, err := Open(h.opt)
+	st, err := Start(h.opt)
 	h.ok(err)
 	defer st.Close(Preempt, nil)
 	if got := readSeqs(t, st); !slices.Equal(got, []Seq{1}) || len(notices) != 1 {
@@ -381,7 +381,7 @@ func TestReplicaRetainsSegmentsAcrossARestart(t *testing.T) {
 
 func TestReplicaSavedMessagesReturnOnce(t *testing.T) {
 	disk := crashfs.New(t.TempDir())
-	ordinary, err := Open(Options{Dir: "/qm", FS: disk})
+	ordinary, err := Start(Options{Dir: "/qm", FS: disk})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -413,7 +413,7 @@ func TestReplicaSavedMessagesReturnOnce(t *testing.T) {
 
 	nonpersistent(st, 1, 4)
 	h.ok(errors.Join(st.Close(Quiesce, high), h.Close(), Unreplicate(h.opt)))
-	ordinary, err = Open(h.opt)
+	ordinary, err = Start(h.opt)
 	h.ok(err)
 	defer ordinary.Close(Preempt, nil)
 	if got := readSeqs(t, ordinary); !slices.Equal(got, []Seq{4}) {

@@ -22,7 +22,7 @@ func TestLargeMessagesLeaveRoom(t *testing.T) {
 	efs.SetRoom(8 << 20)
 	o := store.Options{Dir: dir, FS: efs, SegmentSize: 256 << 10, LogSegments: 64, Clock: clock.NewFake(time.Unix(0, 0)),
 		CheckpointBytes: 1 << 40}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestLargeMessagesLeaveRoom(t *testing.T) {
 func TestNothingIsAcceptedWithoutTheReserve(t *testing.T) {
 	dir := t.TempDir()
 	efs := errfs.New(vfs.OS())
-	s, err := store.Open(store.Options{Dir: dir, FS: efs, SegmentSize: 64 << 10, Clock: clock.NewFake(time.Unix(0, 0))})
+	s, err := store.Start(store.Options{Dir: dir, FS: efs, SegmentSize: 64 << 10, Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestNothingIsAcceptedWithoutTheReserve(t *testing.T) {
 func TestFailedSyncOfTheReserveFailsTheStore(t *testing.T) {
 	efs := errfs.New(vfs.OS())
 	o := store.Options{Dir: t.TempDir(), FS: efs, SegmentSize: 64 << 10, Clock: clock.NewFake(time.Unix(0, 0))}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,11 +102,11 @@ func TestFailedSyncOfTheReserveFailsTheStore(t *testing.T) {
 	_ = s.Close(store.Preempt, nil)
 
 	breakReserve()
-	if _, err := store.Open(o); !errors.Is(err, syscall.EIO) {
+	if _, err := store.Start(o); !errors.Is(err, syscall.EIO) {
 		t.Fatalf("a start with the failed sync: %v", err)
 	}
 	efs.Set(nil)
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close(store.Preempt, nil)
@@ -121,7 +121,7 @@ func TestFailedSyncOfTheReserveFailsTheStore(t *testing.T) {
 func TestShortReserve(t *testing.T) {
 	dir := t.TempDir()
 	o := store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: 64 << 10, Clock: clock.NewFake(time.Unix(0, 0))}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestShortReserve(t *testing.T) {
 		if err := os.WriteFile(reserve, make([]byte, size), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if s, err = store.Open(o); err != nil {
+		if s, err = store.Start(o); err != nil {
 			t.Fatal(err)
 		}
 		if again, err := os.Stat(reserve); err != nil || again.Size() != st.Size() {
@@ -155,7 +155,7 @@ func TestTheReserveOutlivesAnOrderlyEnd(t *testing.T) {
 	efs := errfs.New(vfs.OS())
 	efs.SetRoom(8 << 20)
 	o := store.Options{Dir: dir, FS: efs, SegmentSize: 256 << 10, LogSegments: 64, Clock: clock.NewFake(time.Unix(0, 0))}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestTheReserveOutlivesAnOrderlyEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	efs.SetRoom(0)
-	if s, err = store.Open(o); err != nil {
+	if s, err = store.Start(o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close(store.Preempt, nil)
@@ -182,7 +182,7 @@ func TestTheReserveOutlivesAnOrderlyEnd(t *testing.T) {
 func TestCheckpointInSmallerPieces(t *testing.T) {
 	dir := t.TempDir()
 	efs := errfs.New(vfs.OS())
-	s, err := store.Open(store.Options{Dir: dir, FS: efs, SegmentSize: 1 << 20, Clock: clock.NewFake(time.Unix(0, 0))})
+	s, err := store.Start(store.Options{Dir: dir, FS: efs, SegmentSize: 1 << 20, Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)
 	}

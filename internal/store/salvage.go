@@ -154,13 +154,14 @@ func (d damagedRecord) remove(t *stateTx) error {
 	return t.tx.Bucket(d.bucket).Delete(d.key)
 }
 
-// Salvage opens and closes a store with AcceptLoss. A replicated store becomes an ordinary one.
+// Salvage opens and closes a store with AcceptLoss. A replicated store becomes an ordinary one. It consumes and rewrites the saved
+// messages to drop the damaged ones, so it is only for a copy that is discarded after an interruption.
 func Salvage(o Options) error {
 	o.AcceptLoss = true
 	if err := Unreplicate(o); err != nil {
 		return err
 	}
-	s, err := Open(o)
+	s, err := Start(o)
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func TestReplicaFindsDamageAfterItsStart(t *testing.T) {
 func TestScrubIsPacedAndReachesTheLastMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := Options{Dir: "/qm", FS: crashfs.New(t.TempDir()), SegmentSize: 1 << 20}
-		s, err := openLog(o)
+		s, err := startLog(o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -94,7 +94,7 @@ func (f *slowFile) Close() error {
 func TestSpillKeepsNobodyWaiting(t *testing.T) {
 	disk := &slowDisk{FS: vfs.OS(), gate: map[string]chan struct{}{}, met: make(chan string, 1)}
 	dir := t.TempDir()
-	s, err := store.Open(store.Options{Dir: dir, FS: disk, MemoryLimit: 10 << 10})
+	s, err := store.Start(store.Options{Dir: dir, FS: disk, MemoryLimit: 10 << 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +165,7 @@ func TestOldSpillFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := store.Open(store.Options{Dir: dir})
+	s, err := store.Start(store.Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -79,7 +79,7 @@ func (r *spillRig) ok(err error) {
 
 func (r *spillRig) open() {
 	var err error
-	r.s, err = openLog(r.opt)
+	r.s, err = startLog(r.opt)
 	r.ok(err)
 }
 
@@ -131,7 +131,12 @@ func (m *spillQueue) check(s Seq) {
 }
 
 func (m *spillQueue) checkAll() {
-	if n := len(m.s.vol.seqs(m.q)); n != len(m.seqs) {
+	n := len(m.s.vol.seqs(m.q))
+	if m.s.view != nil {
+		m.ok(m.s.view.load())
+		n = len(m.s.view.queues[m.q])
+	}
+	if n != len(m.seqs) {
 		m.Errorf("queue %d has %d messages, want %d", m.q, n, len(m.seqs))
 	}
 	for _, s := range m.seqs {

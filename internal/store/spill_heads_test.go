@@ -40,7 +40,7 @@ func TestSpilledHead(t *testing.T) {
 	dir := t.TempDir()
 	efs := errfs.New(vfs.OS())
 	o := store.Options{Dir: dir, FS: efs, MemoryLimit: 1}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestSpilledHead(t *testing.T) {
 	if err := s.Close(store.Quiesce, func(store.QID) bool { return true }); err != nil {
 		t.Fatal(err)
 	}
-	if s, err = store.Open(o); err != nil { // they go to the spill file again
+	if s, err = store.Start(o); err != nil { // they go to the spill file again
 		t.Fatal(err)
 	}
 	defer s.Close(store.Preempt, nil)
@@ -105,7 +105,7 @@ func TestSpilledHead(t *testing.T) {
 // A byte that changed in the spill file is told, not served: in a head and in a body.
 func TestSpillDamaged(t *testing.T) {
 	dir := t.TempDir()
-	s, err := store.Open(store.Options{Dir: dir, MemoryLimit: 1})
+	s, err := store.Start(store.Options{Dir: dir, MemoryLimit: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestSpillDamaged(t *testing.T) {
 func TestSpillMemory(t *testing.T) {
 	testtier.Long(t)
 	const n, limit = 100_000, 1 << 20
-	s, err := store.Open(store.Options{Dir: t.TempDir(), MemoryLimit: limit})
+	s, err := store.Start(store.Options{Dir: t.TempDir(), MemoryLimit: limit})
 	if err != nil {
 		t.Fatal(err)
 	}

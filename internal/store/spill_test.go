@@ -18,7 +18,7 @@ import (
 // outlives the process.
 func TestSpill(t *testing.T) {
 	dir := t.TempDir()
-	s, err := store.Open(store.Options{Dir: dir, MemoryLimit: 10 << 10})
+	s, err := store.Start(store.Options{Dir: dir, MemoryLimit: 10 << 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestSpill(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "spill")); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("the spill file outlives the store: %v", err)
 	}
-	if s, err = store.Open(store.Options{Dir: dir, MemoryLimit: 10 << 10}); err != nil {
+	if s, err = store.Start(store.Options{Dir: dir, MemoryLimit: 10 << 10}); err != nil {
 		t.Fatal(err)
 	}
 	for n := store.Seq(301); n <= 400; n++ {
@@ -87,7 +87,7 @@ func takeVolatile(s store.Store, n store.Seq) error {
 // When the spill file cannot take a body, the unit is refused as a whole and the store goes on.
 func TestSpillFull(t *testing.T) {
 	efs := errfs.New(vfs.OS())
-	s, err := store.Open(store.Options{Dir: t.TempDir(), FS: efs, MemoryLimit: 1000})
+	s, err := store.Start(store.Options{Dir: t.TempDir(), FS: efs, MemoryLimit: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}

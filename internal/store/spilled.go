@@ -47,6 +47,9 @@ func (s *logStore) spillWithSpace(t *Tx, kept bool, head, body []byte) (stagedPu
 	if err := s.refuse(); err != nil {
 		return stagedPut{}, err
 	}
+	if !s.opt.starts {
+		return stagedPut{}, errNotStarted
+	}
 	spill := func() (stagedPut, error) {
 		s.vol.mu.Lock()
 		return s.vol.spillAndUnlock(t, kept, head, body)

@@ -142,13 +142,13 @@ type Stats struct {
 	SyncLatency time.Duration
 }
 
-// Options of Open.
+// Options of Start and Open.
 type Options struct {
 	Dir         string
 	FS          vfs.FS
 	MemoryLimit int64 // of nonpersistent messages, those beyond spill; 0 = 64 MiB
 	SegmentSize int64 // bytes of a log segment; 0 = 64 MiB
-	ReadOnly    bool  // for the checker
+	ReadOnly    bool  // no file is changed
 	AcceptLoss  bool  // go on behind a corrupt frame
 
 	Clock           clock.Clock   // nil = the machine's
@@ -172,6 +172,7 @@ type Options struct {
 	// RemoteLogLimit is how many bytes of log a replicated store may keep for a recovery group; 0 if it has none.
 	RemoteLogLimit int64
 
+	starts     bool // see Start
 	replicated bool // format 4 is expected
 	verify     bool // check a replicated store that was not stopped cleanly, and index its retained segments
 }

@@ -28,7 +28,7 @@ func TestMem(t *testing.T) {
 
 func openLog(t testing.TB, dir string) store.Store {
 	t.Helper()
-	s, err := store.Open(store.Options{Dir: dir})
+	s, err := store.Start(store.Options{Dir: dir})
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -46,7 +46,7 @@ func TestLogSmall(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, storetest.Opener{Open: func(t testing.TB, dir string) store.Store {
 		t.Helper()
-		s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})
+		s, err := store.Start(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})
 		if err != nil {
 			t.Fatalf("open: %v", err)
 		}

@@ -20,7 +20,7 @@ func tornTx(s Seq, fill byte) *Tx {
 func TestTornTailIsCutOff(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{Dir: dir, FS: vfs.OS(), SegmentSize: minSegmentSize}
-	st, err := Open(o)
+	st, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 
 	notices := 0
 	o.Notice = func(Notice) { notices++ }
-	if st, err = Open(o); err != nil {
+	if st, err = Start(o); err != nil {
 		t.Fatal(err)
 	}
 	if notices != 1 {
@@ -70,7 +70,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	if err := st.Close(Preempt, nil); err != nil {
 		t.Fatal(err)
 	}
-	if st, err = Open(o); err != nil {
+	if st, err = Start(o); err != nil {
 		t.Fatal(err)
 	}
 	defer st.Close(Preempt, nil)

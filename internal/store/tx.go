@@ -48,6 +48,10 @@ type op struct {
 	spilled    *Spilled // the body, if b was moved to the spill file
 }
 
+func (o op) isNonpersistent() bool {
+	return !o.persistent && (o.kind == opPut || o.kind == opRemove || o.kind == opHead)
+}
+
 // Put adds a message. The same Body slice put on several queues in one unit may be stored once. Head and Body must not be
 // changed afterwards, but a persistent Body is the caller's again when the unit has ended, if it is longer than MaxKept or
 // the unit also removes the message.

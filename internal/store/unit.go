@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/store/commit"
@@ -43,6 +44,9 @@ func (s *logStore) Submit(t *Tx) Ticket {
 	}
 	if s.opt.ReadOnly {
 		return refused(errReadOnly)
+	}
+	if !s.opt.starts && slices.ContainsFunc(t.ops, op.isNonpersistent) {
+		return refused(errNotStarted)
 	}
 	if err := t.validate(); err != nil {
 		return refused(err)

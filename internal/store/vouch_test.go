@@ -17,7 +17,7 @@ func TestLogCutBelowWhatWasSynced(t *testing.T) {
 	for _, whole := range []bool{true, false} {
 		dir := t.TempDir()
 		o := Options{Dir: dir, SegmentSize: minSegmentSize}
-		st, err := Open(o)
+		st, err := Start(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,12 +43,12 @@ func TestLogCutBelowWhatWasSynced(t *testing.T) {
 		if ps, err := Check(dir, nil); err != nil || len(ps) != 1 || ps[0].File != name {
 			t.Errorf("check: %v, %v", ps, err)
 		}
-		if _, err = Open(o); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "durable") {
+		if _, err = Start(o); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "durable") {
 			t.Fatalf("open: %v", err)
 		}
 		o.AcceptLoss = true
 		for range 2 {
-			if st, err = Open(o); err != nil {
+			if st, err = Start(o); err != nil {
 				t.Fatal(err)
 			}
 			o.AcceptLoss = false
@@ -66,7 +66,7 @@ func TestLogCutBelowWhatWasSynced(t *testing.T) {
 // logCutToNothing makes a store whose log has lost its three messages.
 func logCutToNothing(t *testing.T, o Options) {
 	t.Helper()
-	st, err := Open(o)
+	st, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,12 +87,12 @@ func logCutToNothing(t *testing.T, o Options) {
 func TestLogCutToNothing(t *testing.T) {
 	o := Options{Dir: t.TempDir(), SegmentSize: minSegmentSize}
 	logCutToNothing(t, o)
-	if _, err := Open(o); !errors.Is(err, ErrCorrupt) {
+	if _, err := Start(o); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("open: %v", err)
 	}
 	o.AcceptLoss = true
 	for range 2 {
-		st, err := Open(o)
+		st, err := Start(o)
 		if err != nil {
 			t.Fatalf("accepting the loss %v: %v", o.AcceptLoss, err)
 		}
@@ -111,10 +111,10 @@ func TestAcceptedLossIsWritten(t *testing.T) {
 	broken := errors.New("nothing is written")
 	efs.Set(&errfs.Rule{Kind: errfs.Write, N: 1, Err: broken, Match: func(n string) bool { return filepath.Base(n) == "durable" }})
 	o.AcceptLoss = true
-	if _, err := Open(o); !errors.Is(err, broken) {
+	if _, err := Start(o); !errors.Is(err, broken) {
 		t.Fatalf("open: %v", err)
 	}
-	st, err := Open(o)
+	st, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestSalvageAcceptsOnlyDamageToSingleMessages(t *testing.T) {
 				}
 			}
 			live, dir := t.TempDir(), t.TempDir()
-			s, err := store.Open(store.Options{Dir: live, SegmentSize: 1 << 20})
+			s, err := store.Start(store.Options{Dir: live, SegmentSize: 1 << 20})
 			must(err)
 			defer s.Close(store.Preempt, nil)
 			for n, body := range []string{"consumed", "victim", "later", "last"} {

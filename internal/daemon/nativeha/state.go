@@ -118,7 +118,7 @@ func withOrdinaryStore(o store.Options, do func(store.Store) error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(do(s), s.Close(store.Immediate, func(store.QID) bool { return true }))
+	return errors.Join(do(s), s.Close(store.Immediate, nil))
 }
 
 // importUsers copies the password file into the store of a queue manager that is about to be converted.

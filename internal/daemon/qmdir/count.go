@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -46,13 +45,6 @@ func whileReadable(dataDir, qm string, read func(dir string) error) error {
 		}
 		return read(dir)
 	})
-}
-
-func openReadOnly(dir string) (store.Store, error) {
-	if store.KeptBytes(dir) > membudget.Limit()/4 {
-		return nil, errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
-	}
-	return store.Open(store.Options{Dir: dir, ReadOnly: true})
 }
 
 // ownedByUser reports whether a file exists and does not belong to root.
@@ -95,7 +87,7 @@ func countStored(dir string) (int, error) {
 	if _, err := os.Stat(filepath.Join(dir, "state.db")); errors.Is(err, os.ErrNotExist) { // an instance that has never started
 		return 0, nil
 	}
-	st, err := openReadOnly(dir)
+	st, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
 	if err != nil {
 		return 0, err
 	}

@@ -280,11 +280,11 @@ func iniStanza(name string, settings []string) string {
 	return "\n" + name + ":\n   " + strings.Join(settings, "\n   ") + "\n"
 }
 
-// withStore opens a new manager's store for fn and closes it.
+// withStore starts a new manager's store for fn and closes it.
 func withStore(dir string, fn func(qmgr.Options) (int, error), o CreateOptions) (int, error) {
 	options := StoreOptions(dir, config.Config{SegmentSize: o.SegmentSize})
 	options.FS = cmp.Or(o.FS, options.FS)
-	st, err := store.Open(options)
+	st, err := store.Start(options)
 	if err != nil {
 		return 0, err
 	}

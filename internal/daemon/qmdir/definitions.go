@@ -14,7 +14,7 @@ func Definitions(dataDir, qm string, classes []objdef.Class) (byClass map[objdef
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // state.db is mapped into memory
 	byClass = map[objdef.Class][]*objdef.Def{}
 	err = whileReadable(dataDir, qm, func(dir string) error {
-		st, err := openReadOnly(dir)
+		st, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
 		if err != nil {
 			return err
 		}

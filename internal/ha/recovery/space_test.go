@@ -223,7 +223,7 @@ func TestInterruptedFirstCopyIsSentAgainAsRecords(t *testing.T) {
 func TestConversionAndFirstCopyKeepBodiesShared(t *testing.T) {
 	const size = 32 << 20 // a copy for each subscriber would take 200 MB
 	eastDisk := newSmallDisk(t, size)
-	ordinary, err := store.Open(store.Options{Dir: eastDisk.dir, FS: eastDisk.FS})
+	ordinary, err := store.Start(store.Options{Dir: eastDisk.dir, FS: eastDisk.FS})
 	must(t, err)
 	b := &backlog{size: 100_000, queued: 20 * 100}
 	for range 20 {

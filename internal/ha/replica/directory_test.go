@@ -17,7 +17,7 @@ import (
 // fillOrdinaryStore puts messages in a store that is not replicated, and returns their ids.
 func (in *instance) fillOrdinaryStore(sizes ...int) []uint64 {
 	t := in.g.t
-	st, err := store.Open(in.config.Store)
+	st, err := store.Start(in.config.Store)
 	must(t, err)
 	m, err := openManager(in, nil, st)
 	must(t, err)
@@ -55,7 +55,7 @@ func TestConvertLeaveAndConvertAgain(t *testing.T) {
 		g.beta.kill()
 		g.alpha.loseDisk()
 		survivor := g.beta.config.Store
-		if _, err := store.Open(survivor); !errors.Is(err, store.ErrReplicated) {
+		if _, err := store.Start(survivor); !errors.Is(err, store.ErrReplicated) {
 			t.Fatalf("Open: %v", err)
 		}
 		must(t, Standalone(survivor))

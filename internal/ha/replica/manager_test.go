@@ -219,7 +219,7 @@ func (g *group) requireQueued(want []uint64) {
 func dump(t *testing.T, o store.Options) string {
 	t.Helper()
 	o.ReadOnly = true
-	st, err := store.Open(o)
+	st, err := store.Start(o)
 	must(t, err)
 	defer st.Close(store.Preempt, nil)
 	var out strings.Builder

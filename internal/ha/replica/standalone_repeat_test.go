@@ -26,7 +26,7 @@ func (f failsOnceOrdinary) OpenFile(name string, flag int, perm fs.FileMode) (vf
 
 func TestRepeatedStandaloneKeepsSavedMessages(t *testing.T) {
 	o := store.Options{Dir: t.TempDir()}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	must(t, err)
 	tx := &store.Tx{}
 	tx.Put(1, 1, store.Rec{Head: []byte("h"), Body: make([]byte, 20<<20)})
@@ -43,7 +43,7 @@ func TestRepeatedStandaloneKeepsSavedMessages(t *testing.T) {
 		t.Fatalf("on a tight disk: %v", err)
 	}
 	must(t, Standalone(o))
-	s, err = store.Open(o)
+	s, err = store.Start(o)
 	must(t, err)
 	defer s.Close(store.Preempt, nil)
 	if n := s.Stats().MemoryMessages; n != 1 {

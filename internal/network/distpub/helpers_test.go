@@ -256,7 +256,7 @@ func (n node) waitBackouts(queue string, count int32) {
 // damage stores an unreadable message on a queue and restarts the queue manager.
 func (n node) damage(queue string) {
 	n.Stop()
-	s, err := store.Open(store.Options{Dir: n.Dir(), FS: vfs.OS(), Clock: clock.Real(), SegmentSize: 4 << 20})
+	s, err := store.Start(store.Options{Dir: n.Dir(), FS: vfs.OS(), Clock: clock.Real(), SegmentSize: 4 << 20})
 	must(n.t, err)
 	stored, err := s.Get(store.TableObjects, []byte(string(objdef.ClassQueue)+"\x00"+queue))
 	must(n.t, err)

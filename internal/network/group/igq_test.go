@@ -302,7 +302,7 @@ func TestIGQFailsOnlyOneSizeClass(t *testing.T) {
 
 // damageQueue stores a message with an unreadable header on a queue of a stopped member.
 func damageQueue(t testing.TB, m *member, queue string) {
-	s, err := store.Open(store.Options{Dir: m.Dir(), FS: vfs.OS(), SegmentSize: 4 << 20})
+	s, err := store.Start(store.Options{Dir: m.Dir(), FS: vfs.OS(), SegmentSize: 4 << 20})
 	check(t, err)
 	check(t, s.Live(func(store.Live) error { return nil }))
 	record, err := s.Get(store.TableObjects, []byte("QUEUE\x00"+queue))

@@ -28,7 +28,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 		t.Skip("only a mounted disk can refuse bbolt's writes; make test-root runs this test")
 	}
 	o := store.Options{Dir: dir, FS: fs, SegmentSize: smallSegment, CopyBodies: true}
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	must(t, err)
 	defer s.Close(store.Preempt, nil)
 	body := func(seq store.Seq) []byte { return bytes.Repeat([]byte{byte(seq)}, size) }

@@ -212,7 +212,7 @@ func (c oneBitCase) salvage(t *testing.T, dir string, items []storedItem) {
 
 func requireNothingDeleted(t *testing.T, o store.Options) {
 	before, _ := filepath.Glob(filepath.Join(o.Dir, "*/0*"))
-	s, err := store.Open(o)
+	s, err := store.Start(o)
 	must(t, err)
 	must(t, s.Close(store.Immediate, nil))
 	if after, _ := filepath.Glob(filepath.Join(o.Dir, "*/0*")); !slices.Equal(before, after) {

@@ -187,7 +187,7 @@ func (w *countedWork) verifyBackup() int64 {
 	must(w.t, archive.Extract(dir))
 	o := store.Options{Dir: dir, SegmentSize: w.active.options.SegmentSize}
 	must(w.t, errors.Join(checkClean(nil, dir), store.Unreplicate(o)))
-	restored, err := store.Open(o)
+	restored, err := store.Start(o)
 	must(w.t, err)
 	missing := -len(w.queued["HIGH"]) - len(w.queued["NORMAL"])
 	for _, messages := range w.queued {

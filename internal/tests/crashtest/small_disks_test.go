@@ -156,7 +156,7 @@ func (s *site) start() {
 func (s *site) openStore() store.Store {
 	if !s.replicated() {
 		s.active = s.volumes[0]
-		st, err := store.Open(s.active.options)
+		st, err := store.Start(s.active.options)
 		must(s.t, err)
 		return st
 	}

@@ -104,7 +104,7 @@ func TestSpaceForHighMessages(t *testing.T) {
 			w.stop()
 			log := filepath.Join(w.active.options.Dir, "log")
 			must(w.t, os.Rename(log, log+".moved"))
-			if _, err := store.Open(w.active.options); err == nil {
+			if _, err := store.Start(w.active.options); err == nil {
 				w.t.Fatal("it has started without its log")
 			}
 			must(w.t, os.Rename(log+".moved", log))

@@ -49,7 +49,7 @@ func openWorldWith(fsys vfs.FS, dir string, segment int64) (*world, error) {
 	clk := clock.NewFake(time.Date(2026, 5, 14, 14, 38, 28, 0, time.UTC))
 	var mu sync.Mutex
 	var told []string
-	st, err := store.Open(store.Options{Dir: dir, FS: fsys, SegmentSize: segment, LogSegments: 8, Clock: clk, SpillAll: spillAll,
+	st, err := store.Start(store.Options{Dir: dir, FS: fsys, SegmentSize: segment, LogSegments: 8, Clock: clk, SpillAll: spillAll,
 		Notice: func(n store.Notice) {
 			mu.Lock()
 			defer mu.Unlock()

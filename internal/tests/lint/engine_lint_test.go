@@ -83,6 +83,15 @@ func TestLocksAreWatched(t *testing.T) {
 	}}.check(t)
 }
 
+func TestOnlyAStartConsumesSavedMessages(t *testing.T) {
+	rule{"github.com/qmgrd/qmgrd/internal/store", "Start Replicate ReplicatePinned Salvage", "use store.Open", map[string]string{
+		"internal/daemon/store.go internal/daemon/simulate.go": "the start of a queue manager",
+		"internal/ha/replica":                                             "the start that converts it to a replicated one",
+		"internal/daemon/qmdir/create.go":                                 "a new store, which has no saved messages",
+		"internal/daemon/qmdir/backup.go cmd/internal/stranded/damage.go": "an unpacked backup, which is not used after an interruption",
+	}}.check(t)
+}
+
 // check reports each use outside the exceptions, and each exception that nothing needs.
 func (r rule) check(t *testing.T) {
 	var exempt []string

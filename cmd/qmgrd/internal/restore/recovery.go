@@ -282,7 +282,7 @@ func (s *site) exportStranded(to string, diverged recovery.Divergence) (counts s
 			return counts, damage, err
 		}
 	}
-	restored, err := store.Open(store.Options{Dir: paths.Dir(scratch, s.qm)})
+	restored, err := store.Open(store.Options{Dir: paths.Dir(scratch, s.qm), ReadOnly: true})
 	if err != nil {
 		return counts, damage, err
 	}

@@ -142,7 +142,7 @@ func runOn(t *testing.T, dir string, disk *crashfs.FS, script string) (stop func
 func createOn(t *testing.T, dir string, disk *crashfs.FS) {
 	must(t, os.MkdirAll(filepath.Join(paths.Dir(dir, "QM"), qmdir.ErrorsDir), 0o700))
 	must(t, os.WriteFile(filepath.Join(paths.Dir(dir, "QM"), config.FileName), fmt.Appendf(nil, config.Initial, "QM"), 0o600))
-	s, err := store.Open(store.Options{Dir: "/store", FS: disk, SegmentSize: 256 << 10})
+	s, err := store.Start(store.Options{Dir: "/store", FS: disk, SegmentSize: 256 << 10})
 	must(t, err)
 	must(t, qmgr.Create(qmgr.Options{Name: "QM", Store: s, Clock: clock.Real(), Log: new(zerolog.Nop()), User: "mqm", Group: "mqm"}))
 	must(t, s.Close(store.Immediate, nil))

@@ -21,7 +21,7 @@ var storedBodies = []string{"in state.db", "in the log", string(bytes.Repeat([]b
 
 func filledStore(t *testing.T, copyBodies bool) (store.Store, string) {
 	dir := t.TempDir()
-	s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointEvery: time.Hour, CopyBodies: copyBodies})
+	s, err := store.Start(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointEvery: time.Hour, CopyBodies: copyBodies})
 	must(t, err)
 	for i, body := range storedBodies {
 		var tx store.Tx

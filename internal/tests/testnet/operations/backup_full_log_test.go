@@ -14,7 +14,7 @@ import (
 func TestCommitsAndBackupsGoOnBesideASlowBackup(t *testing.T) {
 	const segments = 3
 	dir := t.TempDir()
-	st, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: segments})
+	st, err := store.Start(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: segments})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func TestSelectorOfTheFirstReleaseIsNamedAndNotExported(t *testing.T) {
 	node := testnet.Start(t, "QM1", testnet.Options{})
 	node.MQSC("DEFINE QLOCAL(Q)\nDEFINE SUB(OLD) TOPICSTR('t') DEST(Q) SELECTOR('day <> ''2026''')")
 	node.Stop()
-	st, err := store.Open(store.Options{Dir: node.Dir()})
+	st, err := store.Start(store.Options{Dir: node.Dir()})
 	if err != nil {
 		t.Fatal(err)
 	}

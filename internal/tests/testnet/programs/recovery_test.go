@@ -47,7 +47,7 @@ func (r *region) createOrdinary() {
 	h.run(regionObjects+"\n", "runmqsc", "QM1")
 	h.run("first\n", "qmgrd", "put", "QM1", "Q")
 	h.want(0, "", "endmqm", "-i", "QM1")
-	s, err := store.Open(store.Options{Dir: h.path("")})
+	s, err := store.Start(store.Options{Dir: h.path("")})
 	r.ok(err)
 	m, err := qmgr.Open(qmgr.Options{Name: "QM1", Store: s, Clock: clock.Real(), Log: new(zerolog.Nop())})
 	r.ok(err)

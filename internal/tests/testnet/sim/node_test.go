@@ -97,7 +97,7 @@ func (n *node) create() {
 	n.data = crashfs.New(n.scratch())
 	var o store.Options
 	n.mount().configure(&o)
-	s := must(store.Open(o))
+	s := must(store.Start(o))
 	check(qmgr.Create(qmgr.Options{Name: n.name, Store: s, Clock: n, Log: new(zerolog.Nop()), User: user, Group: group}))
 	check(s.Close(store.Immediate, nil))
 }
