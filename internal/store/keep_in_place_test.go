@@ -148,11 +148,41 @@ func TestMostlyUnusedSpillFileStaysOnlyIfACopyWouldBeSlow(t *testing.T) {
 		}
 		r.disk.Set(nil)
 		r.open()
-		if returned := r.s.vol.trimSpill(); returned != c.inPlace {
-			t.Errorf("%+v: space was returned: %t", c, returned)
+		if used := r.spillOnDisk(); used > 30*smallInPlace {
+			t.Errorf("%+v: the start has left %d bytes", c, used)
 		}
 		m.checkAll()
 	}
+}
+
+// spillOnDisk returns the disk space of the spill file.
+func (r *spillRig) spillOnDisk() int64 {
+	info, err := os.Stat(r.s.spill.name)
+	r.ok(err)
+	return allocated(info)
+}
+
+func TestRestartsDoNotLeakTheSpaceOfAReplacedBacklog(t *testing.T) {
+	const messages, size = 40, 15 << 10
+	r := newSpillRig(t, Options{MemoryLimit: 1})
+	m := r.queue(1, 1)
+	m.fill(messages, size)
+	if vfs.Deallocate(r.s.spill.f, 1<<30, filePage) != nil {
+		t.Skip("the file system cannot deallocate")
+	}
+	for restart := range 10 {
+		m.fill(messages, size)
+		for len(m.seqs) > messages {
+			m.get(0)
+		}
+		before := r.spillOnDisk()
+		r.stopInPlace()
+		r.open()
+		if after := r.spillOnDisk(); before > messages*size*22/10 || after > messages*size*12/10 {
+			t.Fatalf("restart %d: a backlog of %d bytes takes %d before it, and %d after it", restart+1, messages*size, before, after)
+		}
+	}
+	m.checkAll()
 }
 
 func TestStartFromAStopInPlaceKeepsALowerMemoryLimit(t *testing.T) {

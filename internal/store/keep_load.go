@@ -55,6 +55,9 @@ func (s *logStore) takeKept() error {
 	}
 	if inPlace {
 		s.spill.adoptKeptSpill()
+		if s.spill.freed > s.spill.used/16 { // this run does not reuse the space of messages that the last one consumed
+			s.vol.trimSpill()
+		}
 	}
 	for _, q := range s.vol.qids() {
 		s.vol.noteRestored(q)
@@ -140,7 +143,7 @@ func (l *inPlaceLoader) load(r keptRecord) {
 	v, s := l.vol, l.vol.spill
 	if r.ref.q != 0 {
 		occupied := r.ref.occupies()
-		if gap := (byteRange{l.next, occupied.off - l.next}); gap.size > 0 { // trimSpill returns it when the disk is nearly full
+		if gap := (byteRange{l.next, occupied.off - l.next}); gap.size > 0 { // for trimSpill
 			s.consumed, s.freed = append(s.consumed, gap), s.freed+gap.size
 		}
 		l.next = occupied.end()
