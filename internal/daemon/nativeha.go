@@ -58,6 +58,7 @@ func (r *replication) AwaitActive(ctx context.Context) error {
 	}
 	r.instance.Store(instance)
 	r.group.Go("role", r.watchRole)
+	r.group.Go("stop announcement", r.announceStop)
 	_ = spare.Do(r.dir, func() error { return qmdir.RecordTakeover(r.dir, os.Geteuid()) }) // repeated, with a warning, at the promotion
 	r.life.Send(lifecycle.Wait{As: lifecycle.StatusReplica})
 	r.stopMetrics = r.serveMetrics()
@@ -78,6 +79,44 @@ func (r *replication) rereadSettings() (nativeha.Config, error) {
 }
 
 func (r *replication) Lost() <-chan struct{} { return r.lost }
+
+func (r *replication) announceStop(ctx context.Context) error {
+	stopping := func(s lifecycle.State) bool { return s.Phase >= lifecycle.Stopping }
+	if stopping(r.life.Await(ctx, stopping)) {
+		r.instance.Load().AnnounceStop(ctx)
+	}
+	return nil
+}
+
+// awaitDispensable precedes Leave. A preemptive stop or the end of a container's grace period ends the wait.
+func (r *replication) awaitDispensable() error {
+	instance := r.instance.Load()
+	if instance == nil {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel()
+	watcher.Go(func() {
+		defer cancel()
+		var limit <-chan time.Time
+		for s, changed := r.life.Watch(); s.Mode != store.Preempt; s, changed = r.life.Watch() {
+			if limit == nil && s.Terminated && r.cfg.GracePeriod > 0 {
+				limit = r.clk.After(r.cfg.GracePeriod)
+			}
+			select {
+			case <-changed:
+			case <-limit:
+				return
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	instance.AwaitDispensable(ctx)
+	return nil
+}
 
 // Leave hands over if it can, and ends replication. The store is closed.
 func (r *replication) Leave(ctx context.Context) error {

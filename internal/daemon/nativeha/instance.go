@@ -175,6 +175,12 @@ func (i *Instance) Err() error { return i.node.Err() }
 // SteppedDown reports whether this instance was active and has lost that role.
 func (i *Instance) SteppedDown() bool { return errors.Is(i.node.Err(), replica.ErrSteppedDown) }
 
+// AnnounceStop tells the other instances that this one is stopping.
+func (i *Instance) AnnounceStop(ctx context.Context) { i.node.AnnounceStop(ctx) }
+
+// AwaitDispensable holds up the stop of a replica while the active instance may need it to save NPMCLASS(HIGH) messages.
+func (i *Instance) AwaitDispensable(ctx context.Context) { i.node.AwaitDispensable(ctx) }
+
 // Stop hands over to a replica if this instance is active, and ends replication. The caller has closed the store.
 // A successor without a quorum would take the saved NPMCLASS(HIGH) messages and then lose them, so that case leaves them saved.
 func (i *Instance) Stop(ctx context.Context) error {

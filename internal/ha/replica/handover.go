@@ -43,6 +43,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 // transfer is one step of HandOver. The instance stays until the election is over, because its vote may be needed.
 func (n *Node) transfer(first bool) (finished bool, err error) {
 	n.leaving = true
+	n.announceStop()
 	n.lease.end()
 	status := n.raft.BasicStatus()
 	if status.RaftState != raft.StateLeader {
@@ -50,6 +51,9 @@ func (n *Node) transfer(first bool) (finished bool, err error) {
 	}
 	if status.LeadTransferee != raft.None {
 		return false, nil
+	}
+	if len(n.stoppingPeers()) > 0 { // a successor would have no quorum
+		return true, nil
 	}
 	var successor, longest uint64
 	var foundReady bool

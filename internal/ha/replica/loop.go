@@ -114,6 +114,7 @@ func (n *Node) tick() error {
 	if err := n.lead(); err != nil {
 		return err
 	}
+	n.promote(n.storage.log) // in case a stopping quorum has held it up
 	n.publish()
 	return nil
 }
@@ -323,7 +324,7 @@ func (n *Node) apply(m *pb.Message) error {
 
 // promote makes a leader the active instance once it has applied an entry of its own term, and so every earlier commit.
 func (n *Node) promote(log *store.ReplicaLog) {
-	if n.active.term != 0 || n.leaving || !n.members.Formed || !n.leadsWithAllApplied() {
+	if n.active.term != 0 || n.leaving || !n.members.Formed || !n.leadsWithAllApplied() || n.quorumIsStopping() {
 		return
 	}
 	applied := log.Applied()

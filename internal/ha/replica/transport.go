@@ -34,13 +34,14 @@ const (
 type snapshotHandler func(ctx context.Context, in envelope, size int64, file io.Reader) error
 
 type transport struct {
-	cfg      Config
-	clk      clock.Clock
-	tls      *tls.Config // nil: plaintext
-	listener net.Listener
-	names    []string // of the peers
-	peers    map[string]*peer
-	own      atomic.Pointer[[]byte] // the encoded report
+	cfg           Config
+	clk           clock.Clock
+	tls           *tls.Config // nil: plaintext
+	listener      net.Listener
+	names         []string // of the peers
+	peers         map[string]*peer
+	own           atomic.Pointer[[]byte] // the encoded report
+	stopAnnounced chan struct{}          // closed once own says that this instance is stopping
 
 	strangers, admitted inbound // before and after the greeting
 
@@ -71,7 +72,7 @@ type peer struct {
 
 // newCaller returns a transport that can only call the peers, once it has a context.
 func newCaller(c Config) (t *transport, err error) {
-	t = &transport{cfg: c, clk: c.Store.Clock, peers: map[string]*peer{}}
+	t = &transport{cfg: c, clk: c.Store.Clock, peers: map[string]*peer{}, stopAnnounced: make(chan struct{})}
 	for _, in := range c.Instances {
 		if in.Name != c.Name {
 			t.names = append(t.names, in.Name)
@@ -304,11 +305,26 @@ func (t *transport) stream(c *connection, p *peer) error {
 	p.reachable.Store(true)
 	defer p.reachable.Store(false)
 	var buf []byte
+	unannounced := t.stopAnnounced
+	announce := func() error {
+		unannounced = nil
+		return c.sendFrame(frameReport, *t.own.Load())
+	}
 	err := c.sendFrame(frameReport, *t.own.Load())
 	for due := t.clk.After(t.cfg.tick()); err == nil; {
 		select {
+		case <-unannounced:
+			err = announce()
 		case e := <-p.queue:
-			if buf, err = appendEnvelope(buf[:0], e); err == nil {
+			select {
+			case <-unannounced: // a successor must know of the stop before the handover
+				err = announce()
+			default:
+			}
+			if err == nil {
+				buf, err = appendEnvelope(buf[:0], e)
+			}
+			if err == nil {
 				err = writeFrame(c.out, frameMessage, buf)
 			}
 			if err == nil && len(p.queue) == 0 {
