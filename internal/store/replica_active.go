@@ -22,6 +22,8 @@ type Leader struct {
 	Propose func(data []byte)
 	// Space returns what the other voting instances have last reported.
 	Space func() *ReplicaSpace
+	// AwaitReports waits briefly until Space has reports from after the election. It may be nil.
+	AwaitReports func()
 }
 
 // activeStore is the Store of the active instance.
@@ -46,11 +48,23 @@ func (r *ReplicaLog) Activate(l Leader) Store {
 	return a
 }
 
-// RestoreSaved restores the NPMCLASS(HIGH) messages that the previous active instance saved.
+// ErrBetterSuccessor says that an instance has left the saved messages to a replica. The store has not failed, but must not be used.
+var ErrBetterSuccessor = errors.New("another instance has more disk space for the saved NPMCLASS(HIGH) messages")
+
+// RestoreSaved restores the NPMCLASS(HIGH) messages that the previous active instance saved. It removes none from the table before it
+// knows whether all fit, so that it can still return ErrBetterSuccessor.
 func (r *ReplicaLog) RestoreSaved(ctx context.Context) error {
 	r.ReleaseStopSpace()
 	defer r.restored.Store(true)
-	return r.active.Load().checked(r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(WideDamage, discarded.Error()) }))
+	own := r.s.disk.refresh().WithoutRetained().Disk()
+	err := r.s.loadSaved(ctx)
+	if lacksSpace(err) && r.replicaCanRestore(own) {
+		return ErrBetterSuccessor
+	}
+	if err == nil || lacksSpace(err) {
+		err = r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(WideDamage, discarded.Error()) })
+	}
+	return r.active.Load().checked(err)
 }
 
 // commitBatch replaces logStore.commitBatch. Once an entry is proposed the batch may still commit on the other instances, so the only

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
@@ -71,8 +72,8 @@ type savedMessage struct {
 	rec Rec
 }
 
-// restoreSaved moves the table's messages to their queues. It calls report for those that find no space.
-func (s *logStore) restoreSaved(ctx context.Context, report func(discarded error)) error {
+// eachSavedBatch reads the table.
+func (s *logStore) eachSavedBatch(fn func([]savedMessage) error) error {
 	var batch []savedMessage
 	size := 0
 	err := s.Range(tableSaved, nil, nil, func(key, value []byte) error {
@@ -82,43 +83,67 @@ func (s *logStore) restoreSaved(ctx context.Context, report func(discarded error
 		}
 		batch = append(batch, savedMessage{slices.Clone(key), q, seq, rec})
 		size += len(key) + len(value)
-		s.vol.noteRestored(q)
 		if size < savedBatchBytes && len(batch) < savedBatchMessages {
 			return nil
 		}
-		err := s.restoreBatch(ctx, batch, report)
+		err := fn(batch)
 		batch, size = nil, 0
 		return err
 	})
 	if err == nil && len(batch) > 0 {
-		err = s.restoreBatch(ctx, batch, report)
+		err = fn(batch)
 	}
 	return err
 }
 
-// restoreBatch deletes the table's entries and puts their messages in the same unit of work, so that none can return twice.
+// loadSaved puts the table's messages on their queues until one finds no space, and changes nothing that is replicated.
+// They must not be served before restoreSaved has removed them from the table.
+func (s *logStore) loadSaved(ctx context.Context) error {
+	return s.eachSavedBatch(func(batch []savedMessage) error {
+		t := &Tx{class: space.Stop}
+		for _, m := range batch {
+			t.Put(m.q, m.seq, m.rec)
+		}
+		return s.Commit(ctx, t)
+	})
+}
+
+// restoreSaved moves the table's messages to their queues. It calls report for those that find no space.
+func (s *logStore) restoreSaved(ctx context.Context, report func(discarded error)) error {
+	return s.eachSavedBatch(func(batch []savedMessage) error { return s.restoreBatch(ctx, batch, report) })
+}
+
+func lacksSpace(err error) bool { return errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) }
+
+// restoreBatch deletes the table's entries, and in the same unit of work puts the messages that loadSaved has left.
 func (s *logStore) restoreBatch(ctx context.Context, batch []savedMessage, report func(discarded error)) error {
-	commit := func(withMessages bool) error {
+	var missing []savedMessage
+	for _, m := range batch {
+		s.vol.noteRestored(m.q)
+		if s.vol.messageSize(m.q, m.seq) == 0 {
+			missing = append(missing, m)
+		}
+	}
+	commit := func(puts []savedMessage) error {
 		t := &Tx{}
 		for _, m := range batch {
 			t.Unset(tableSaved, m.key)
-			if withMessages {
-				t.Put(m.q, m.seq, m.rec)
-			}
+		}
+		for _, m := range puts {
+			t.Put(m.q, m.seq, m.rec)
 		}
 		return s.Commit(ctx, t)
 	}
-	noSpace := func(err error) bool { return errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) }
-	err := commit(true)
-	if noSpace(err) {
+	err := commit(missing)
+	if lacksSpace(err) {
 		// A running checkpoint may be about to return space, and the next one frees that of earlier batches.
 		s.resumeCheckpoints()
 		_ = s.Checkpoint(ctx) // if it fails, the second attempt finds no space either, or reports the failure
-		err = commit(true)
+		err = commit(missing)
 	}
-	if noSpace(err) {
-		report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(batch), err))
-		err = commit(false)
+	if lacksSpace(err) && len(missing) > 0 {
+		report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(missing), err))
+		err = commit(nil)
 	}
 	return err
 }
@@ -143,14 +168,48 @@ func (s *logStore) clearSaved() error {
 	return commit()
 }
 
-// BetterSuccessor reports whether the saved messages do not fit on this instance but do on a replica, or whether a checkpoint could
-// make only this instance discard some. It follows Activate.
-func (r *ReplicaLog) BetterSuccessor() bool {
-	own, reports := r.s.disk.refresh().WithoutRetained().Disk(), r.active.Load().leader.Space().Reports
-	candidates := slices.DeleteFunc(slices.Clone(reports), func(report SpaceReport) bool {
+// roomierReplicas returns the reports of the replicas that could win an election, and have more space than own.
+func (r *ReplicaLog) roomierReplicas(reports []SpaceReport, own space.Measurement) []SpaceReport {
+	return slices.DeleteFunc(slices.Clone(reports), func(report SpaceReport) bool {
 		electable := report.Index+maxInFlight >= r.Applied().Index
 		return !electable || report.Free <= own.Free && unpromised(report.Measurement) <= unpromised(own)
 	})
+}
+
+// currentReports may wait: just after an election, a replica's last report can be missing, or make it seem far behind.
+func (r *ReplicaLog) currentReports() []SpaceReport {
+	leader := r.active.Load().leader
+	if leader.AwaitReports != nil {
+		leader.AwaitReports()
+	}
+	return leader.Space().Reports
+}
+
+// replicaCanRestore is for an instance on which the saved messages have not fitted, whatever own, its measurement before, promised.
+// The replica must have more space by both measures, so that no two instances yield to each other.
+func (r *ReplicaLog) replicaCanRestore(own space.Measurement) bool {
+	least, _ := r.s.measureSaved().toRestore(r.s.vol.limit)
+	return slices.ContainsFunc(r.roomierReplicas(r.currentReports(), own), func(report SpaceReport) bool {
+		return report.Free > own.Free && unpromised(report.Measurement) > max(least, unpromised(own))
+	})
+}
+
+func (s *logStore) hasSaved() (found bool) {
+	_ = s.Range(tableSaved, nil, nil, func(_, _ []byte) error { // RestoreSaved reports an error
+		found = true
+		return io.EOF
+	})
+	return found
+}
+
+// BetterSuccessor reports whether the saved messages do not fit on this instance but do on a replica, whether a checkpoint could
+// make only this instance discard some, or whether they would be in the memory of an instance whose disk is full. It follows Activate.
+func (r *ReplicaLog) BetterSuccessor() bool {
+	own, reports := r.s.disk.refresh().WithoutRetained().Disk(), r.active.Load().leader.Space().Reports
+	if forPuts(own) <= own.Stored && r.s.hasSaved() { // on a roomy disk a takeover does not wait
+		reports = r.currentReports()
+	}
+	candidates := r.roomierReplicas(reports, own)
 	if len(candidates) == 0 {
 		return false // without reading the table
 	}
@@ -162,8 +221,11 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 	}) {
 		return true
 	}
-	// The messages probably fit here. Any replica may win the election, so each must be sure to keep them, whatever its memory limit.
 	_, withoutMemory := saved.toRestore(0)
+	if saved.size > 0 && least == 0 && forPuts(own) == 0 { // it could not save them again, and soon has to step down
+		return slices.ContainsFunc(candidates, func(report SpaceReport) bool { return forPuts(report.Measurement) >= withoutMemory })
+	}
+	// The messages probably fit here. Any replica may win the election, so each must be sure to keep them, whatever its memory limit.
 	mayDiscard := func(report SpaceReport) bool { return unpromised(report.Measurement) < withoutMemory }
 	return unpromised(own) < withCheckpoints && !slices.ContainsFunc(reports, mayDiscard)
 }
@@ -172,6 +234,12 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 func unpromised(m space.Measurement) int64 {
 	m.Stop, m.StopPages = space.Promise{}, 0 // that stop has happened
 	return m.Ledger().Available(space.Stop)
+}
+
+// forPuts is unpromised for producers.
+func forPuts(m space.Measurement) int64 {
+	m.Stop, m.StopPages = space.Promise{}, 0
+	return m.Ledger().Available(space.Producer)
 }
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.

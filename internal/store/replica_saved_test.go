@@ -192,3 +192,58 @@ func TestSpaceForCheckpointsDoesNotMakeInstancesYieldToEachOther(t *testing.T) {
 		t.Error("the space that is promised to the checkpoint has never decided")
 	}
 }
+
+// Another program takes the space after the estimate, or a quota hides the shortage.
+func TestShortageDuringTheRestoreLeavesAllMessagesToAReplica(t *testing.T) {
+	for _, replicaFree := range []int64{1 << 30, 1 << 20} {
+		h, disk := smallDisk(t)
+		h.saveHigh(40, 100_000)
+		h.ok(h.convert())
+		h.activateWith(&ReplicaSpace{Room: 1 << 40, Reports: []SpaceReport{{Measurement: space.Measurement{Free: replicaFree}}}})
+		isSpill := func(name string) bool { return strings.Contains(name, spillName) }
+		disk.Set(&errfs.Rule{Kind: errfs.Write, N: 25, Sticky: true, Err: syscall.ENOSPC, Match: isSpill})
+		err := h.RestoreSaved(t.Context())
+		left := 0
+		h.ok(h.EachSaved(func(Live) error { left++; return nil }))
+		if roomy := replicaFree == 1<<30; roomy && (err == nil || left != 40) || !roomy && (err != nil || left > 0) {
+			t.Errorf("with %d bytes free on the replica, %d of 40 messages stay saved: %v", replicaFree, left, err)
+		}
+	}
+}
+
+func TestFullInstanceYieldsAlthoughSavedMessagesFitInMemory(t *testing.T) {
+	h, disk := smallDisk(t)
+	h.saveHigh(5, 10_000)
+	h.ok(h.convert())
+	replicas := &ReplicaSpace{}
+	h.activateWith(replicas)
+	for _, c := range []struct {
+		here, there int64
+		want        bool
+	}{{0, 32 << 20, true}, {0, 50_000, false}, {8 << 20, 32 << 20, false}} {
+		disk.SetRoom(c.here)
+		replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: c.there}}}
+		if got := h.BetterSuccessor(); got != c.want {
+			t.Errorf("%+v: the replica is better: %v", c, got)
+		}
+	}
+}
+
+func TestFullInstanceWaitsForCurrentReports(t *testing.T) {
+	h, disk := smallDisk(t)
+	h.saveHigh(5, 1e6)
+	h.ok(h.convert())
+	replicas := &ReplicaSpace{}
+	h.activateWith(replicas)
+	h.active.Load().leader.AwaitReports = func() {
+		replicas.Reports = []SpaceReport{{Measurement: space.Measurement{Free: 1 << 30}}}
+	}
+	disk.SetRoom(256 << 20)
+	if h.BetterSuccessor() || replicas.Reports != nil {
+		t.Error("an instance with ample space has waited or yielded")
+	}
+	disk.SetRoom(0)
+	if !h.BetterSuccessor() {
+		t.Error("the instance has decided without the replica's report")
+	}
+}

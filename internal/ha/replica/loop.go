@@ -329,7 +329,8 @@ func (n *Node) promote(log *store.ReplicaLog) {
 	}
 	applied := log.Applied()
 	n.measurePeerRoom()
-	st := log.Activate(store.Leader{Term: applied.Term, Space: n.peerSpace.Load, Propose: func(data []byte) { n.proposals <- data }})
+	st := log.Activate(store.Leader{Term: applied.Term, Space: n.peerSpace.Load, AwaitReports: n.awaitSpaceReports,
+		Propose: func(data []byte) { n.proposals <- data }})
 	n.active = activation{store: st, log: log, term: applied.Term, index: applied.Index, at: n.clk.Now(), members: n.members}
 	n.log.Info().Uint64("term", applied.Term).Msg("this instance is now the active instance")
 	n.requestLease()

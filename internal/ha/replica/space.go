@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -69,6 +72,23 @@ func (n *Node) makeSpace(ctx context.Context, size int64) error {
 	}
 	n.call(ctx, giveUp)
 	return fmt.Errorf("%w: the old data is being given up to make space", store.ErrFull)
+}
+
+// maxReportWait bounds awaitSpaceReports.
+const maxReportWait = 2 * time.Second
+
+// awaitSpaceReports waits until each connected replica has measured its disk since this instance became active.
+func (n *Node) awaitSpaceReports() {
+	outdated := func(name string) bool {
+		r, heard := n.net.reportOf(name)
+		return heard && r.Phase == phaseMember && (r.Space == nil || r.Space.Index < n.active.index)
+	}
+	for began := n.now(); slices.ContainsFunc(n.net.names, outdated) && time.Duration(n.now()-began) < maxReportWait; {
+		if !clock.Sleep(n.quit, n.clk, n.cfg.tick()/2) {
+			return
+		}
+	}
+	n.call(n.quit, func() error { n.measurePeerRoom(); return nil })
 }
 
 // leaderSpace returns the report of another instance that is active, or nil. A snapshot comes before its promise.

@@ -130,3 +130,30 @@ func TestStopOfTwoInstancesLeavesTheMessagesSaved(t *testing.T) {
 		g.requireHigh()
 	})
 }
+
+func TestFullInstanceLeavesSavedMessagesToAnother(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		m := g.awaitQuorum()
+		g.putHigh(m)
+		for _, in := range g.others(m.in) { // one of them gets the handover
+			in.faults.SetInside(true)
+		}
+		must(t, m.store.Close(store.Immediate, func(store.QID) bool { return true }))
+		for _, in := range g.others(m.in) {
+			in.faults.SetRoom(32 << 10)
+		}
+		must(t, m.node.HandOver(t.Context()))
+		m.in.stop()
+		m.in.start()
+		g.await("another active instance", func() bool { return g.active() != nil })
+		if active := g.active().in; active != m.in {
+			t.Errorf("%s has restored the messages on a full disk", active.name)
+		}
+		for _, in := range g.others(m.in) {
+			in.faults.SetRoom(-1)
+		}
+		g.requireHigh()
+	})
+}
