@@ -2,28 +2,49 @@ package qmgr
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // QueuedMessage is what a queue knows of a message without reading it.
 type QueuedMessage struct {
 	Token     mqi.Token
-	Priority  uint8 // by which it is delivered
-	Available bool  // a browse would find it
+	Available bool // a browse would find it
 }
 
-// EachMessage visits the messages in delivery order, including those in a unit of work, until visit returns false.
-// It holds the queue's lock, so visit must be quick.
-func (q *Queue) EachMessage(visit func(QueuedMessage) bool) {
-	search := index.Search{Reader: new(index.Reader), Now: q.m.opt.Clock.Now().UnixMilli()}
-	q.under(func() {
-		q.msgs.Each(func(slot uint32, e index.Entry) bool {
-			return visit(QueuedMessage{makeToken(q.qid, slot, e.Seq), e.Priority, q.msgs.Available(&search, slot)})
-		})
-	})
+// walkSlice is how many messages Messages reads each time it holds the queue's lock.
+const walkSlice = 1024
+
+// Messages yields the messages in delivery order, including those in a unit of work. It leaves out those that are put after it
+// has started, and holds no lock while it yields.
+func (q *Queue) Messages() iter.Seq[QueuedMessage] {
+	return func(yield func(QueuedMessage) bool) {
+		var end store.Seq
+		search := index.Search{Reader: new(index.Reader)}
+		q.under(func() { end = q.nextSeq })
+		defer q.under(func() { q.msgs.Forget(search.Reader) })
+		var slice []QueuedMessage
+		for more := true; more; more = len(slice) == walkSlice {
+			slice, search.Now = slice[:0], q.m.opt.Clock.Now().UnixMilli()
+			q.under(func() {
+				q.msgs.Walk(search.Reader, end, walkSlice, func(slot uint32, e index.Entry) {
+					slice = append(slice, QueuedMessage{makeToken(q.qid, slot, e.Seq), q.msgs.Available(&search, slot)})
+				})
+			})
+			for _, message := range slice {
+				if !yield(message) {
+					return
+				}
+			}
+		}
+	}
 }
+
+// Sync makes Messages include what other members have done to a shared queue so far. It does nothing for a private queue.
+func (q *Queue) Sync() error { return storeReason("MQGET", q.obj.Name, q.syncDepth()) }
 
 // HasMessage reports whether a message is still on the queue, even if a unit of work has got it.
 func (q *Queue) HasMessage(token mqi.Token) (has bool) {

@@ -37,6 +37,7 @@ type faults struct {
 	quorumReads atomic.Int64           // of bodies
 	bodyReads   atomic.Int64
 	endWatch    atomic.Pointer[context.CancelFunc]
+	watchDelay  atomic.Int64 // nanoseconds for which each change is held back from the member
 	onWrite     atomic.Pointer[func(*txn) (*clientv3.TxnResponse, error)]
 }
 
@@ -142,7 +143,18 @@ type faultyWatcher struct {
 func (w faultyWatcher) Watch(ctx context.Context, key string, opts ...clientv3.OpOption) clientv3.WatchChan {
 	ctx, cancel := context.WithCancel(ctx)
 	w.faults.endWatch.Store(&cancel)
-	return w.Watcher.Watch(ctx, key, opts...)
+	changes, delayed := w.Watcher.Watch(ctx, key, opts...), make(chan clientv3.WatchResponse)
+	go func() {
+		defer close(delayed)
+		for change := range changes {
+			time.Sleep(time.Duration(w.faults.watchDelay.Load()))
+			select {
+			case delayed <- change:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return delayed
 }
 
 type txn struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -199,7 +200,8 @@ func TestConsoleChangesExactlyWhatItCounted(t *testing.T) {
 			var want progress
 			var changed []string
 			turns := slices.DeleteFunc(slices.Clone(counted), func(text string) bool { return !q.present[text] })
-			want.Gone = len(counted) - len(turns)
+			goneBefore := len(counted) - len(turns)
+			want.Gone = goneBefore
 			predict := func() {
 				if len(turns) == 0 {
 					return
@@ -224,7 +226,9 @@ func TestConsoleChangesExactlyWhatItCounted(t *testing.T) {
 				q.work(2)
 				predict()
 			})
-			want.Untried = len(turns)
+			if action == "move" && want.Failed > 0 { // it has stopped, without looking for the rest
+				want.Gone, want.Untried = want.Gone-goneBefore, len(turns)+goneBefore
+			}
 			if got != want || got.Done+got.Failed+got.Held+got.Gone+got.Untried != len(counted) {
 				t.Errorf("of %d counted messages: %+v, want %+v", len(counted), got, want)
 			}
@@ -265,6 +269,34 @@ func TestConsoleReachesEveryCountedMessageOfADeepQueue(t *testing.T) {
 	}
 	if left := len(q.browse("A")); left != 18000 {
 		t.Errorf("%d messages are left, want those that were put meanwhile", left)
+	}
+}
+
+// The queue is not locked between slices, so the message at which a slice has ended can leave, with or without all before it.
+func TestWalkOverAQueueKeepsItsPlace(t *testing.T) {
+	for _, consumed := range []int{1, 2} {
+		q := newBusyQueue(t, 1, "")
+		for range 5000 {
+			q.put(q.apps[0])
+		}
+		q.commit(q.apps[0])
+		queue, app := q.s.opt.Manager.Lookup(qmgr.ClassQueue, "A").Queue, q.apps[0]
+		want := slices.Collect(queue.Messages())
+		var got []qmgr.QueuedMessage
+		for message := range queue.Messages() {
+			got = append(got, message)
+			if len(got)%consumed == 0 {
+				md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+				gmo.Version, gmo.MatchOptions, gmo.MsgToken = 3, mqi.MQMO_MATCH_MSG_TOKEN, message.Token
+				_, _, err := app.c.Get(t.Context(), app.h, &md, &gmo, 1000)
+				check(t, err)
+			}
+			q.put(app)
+			q.commit(app)
+		}
+		if len(want) != 5000 || !slices.Equal(got, want) {
+			t.Errorf("the walks differ: %d messages on the busy queue, %d on the quiet one", len(got), len(want))
+		}
 	}
 }
 

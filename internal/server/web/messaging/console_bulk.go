@@ -194,25 +194,30 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 }
 
 // eachCounted visits the messages of the request's mark or, without one, those that the queue has now.
+// If it stops early, it does not look for the rest, so Untried includes those that have gone.
 func (b *bulk) eachCounted(ctx context.Context, action bulkAction) (err error) {
 	if b.mark == nil {
-		b.mark = markQueue(b.queue)
+		if b.mark, err = markQueue(b.queue); err != nil {
+			return err
+		}
 	}
 	if b.Text != "" {
 		action.size = decodedBytes
 	}
-	remaining := 0
+	unvisited := b.mark.count
 	for token := range b.mark.tokens(b.queue) {
-		remaining++
-		if err != nil || b.reachedLimit(action) {
-			b.Untried++
-			continue
+		if !b.reachedLimit(action) { // it can be 0
+			unvisited--
+			b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
+			err = b.visit(ctx, action)
 		}
-		b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
-		err = b.visit(ctx, action)
+		if err != nil || b.reachedLimit(action) {
+			b.Untried = unvisited
+			return err
+		}
 	}
-	b.Gone += max(b.mark.count-remaining, 0)
-	return err
+	b.Gone += unvisited
+	return nil
 }
 
 // reachedLimit counts failures towards the request's limit, because they can raise a backout count.

@@ -13,12 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-const (
-	maxSpans = 1_000_000
-	// A walk over a queue collects at least minBatch tokens, and a mark needs about walksPerMark walks at most.
-	minBatch     = 4096
-	walksPerMark = 16
-)
+const maxSpans = 1_000_000
 
 // span is a range of message numbers, without end.
 type span struct{ first, end uint64 }
@@ -32,18 +27,20 @@ type mark struct {
 }
 
 // markQueue counts the messages that a browse would find now.
-func markQueue(q *qmgr.Queue) *mark {
+func markQueue(q *qmgr.Queue) (*mark, error) {
+	if err := q.Sync(); err != nil {
+		return nil, err
+	}
 	m, last := new(mark), uint64(0)
 	var hidden []uint64
-	q.EachMessage(func(message qmgr.QueuedMessage) bool {
+	for message := range q.Messages() {
 		queue, number := qmgr.TokenNumbers(message.Token)
 		if message.Available {
 			m.queue, m.count, last = queue, m.count+1, max(last, number)
 		} else {
 			hidden = append(hidden, number)
 		}
-		return true
-	})
+	}
 	hidden = append(hidden, last+1)
 	slices.Sort(hidden)
 	first := uint64(1)
@@ -53,7 +50,7 @@ func markQueue(q *qmgr.Queue) *mark {
 		}
 		first = number + 1
 	}
-	return m
+	return m, nil
 }
 
 // add counts one more message.
@@ -86,33 +83,19 @@ func (m *mark) has(token mqi.Token) bool {
 // tokens yields the counted messages that are still on the queue, once each and in delivery order. Later messages cannot prolong it.
 func (m *mark) tokens(q *qmgr.Queue) iter.Seq[mqi.Token] {
 	return func(yield func(mqi.Token) bool) {
-		size := max(minBatch, m.count/walksPerMark)
-		var batch []mqi.Token
-		var last *qmgr.QueuedMessage
-		for more := true; more; more = len(batch) == size {
-			batch = batch[:0]
-			q.EachMessage(func(message qmgr.QueuedMessage) bool {
-				if (last == nil || deliveredAfter(message, *last)) && m.has(message.Token) {
-					batch = append(batch, message.Token)
-				}
-				if len(batch) == size {
-					last = new(message)
-				}
-				return len(batch) < size
-			})
-			for _, token := range batch {
-				if !yield(token) {
+		left := m.count
+		for message := range q.Messages() {
+			if m.has(message.Token) {
+				left--
+				if !yield(message.Token) {
 					return
 				}
 			}
+			if left <= 0 {
+				return
+			}
 		}
 	}
-}
-
-func deliveredAfter(a, b qmgr.QueuedMessage) bool {
-	_, numberA := qmgr.TokenNumbers(a.Token)
-	_, numberB := qmgr.TokenNumbers(b.Token)
-	return a.Priority < b.Priority || a.Priority == b.Priority && numberA > numberB
 }
 
 // formatMark writes varints: the queue, the count, and the distance of each boundary of a span from the one before.

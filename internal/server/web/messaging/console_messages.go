@@ -141,7 +141,9 @@ func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) err
 	}
 	counted := page.listed.complete() // if it is the whole queue, "all" is what the user sees
 	if !whole || page.Next != "" {
-		counted = markQueue(x.queue)
+		if counted, err = markQueue(x.queue); err != nil {
+			return err
+		}
 	}
 	page.Depth, page.Mark = counted.count, s.formatMark(counted)
 	exchange.WriteJSON(w, http.StatusOK, page)
