@@ -130,7 +130,7 @@ const (
 // admittedUsers lists the routes that admit each set of users. It is written apart from access.Routes, so that a slip there opens nothing.
 var admittedUsers = map[string][]string{
 	anyCaller: {"GET /{$}|/healthz|/readyz|/console/{$}|/ibmmq/console/{$}|/console/login/{file}", "POST " + restBase + "/login"},
-	anyUser: {"GET|DELETE " + restBase + "/login", "GET /unknown|/console/app/{file}|/qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure",
+	anyUser: {"GET|DELETE " + restBase + "/login", "GET /unknown|/console/app/{file}|/qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure|/qmgrd/moment",
 		"GET|POST|PUT|PATCH|DELETE /flows/{path...}", // no flow has the path, and only version 1 has the resources that follow
 		"GET /ibmmq/rest/v2/admin/qmgr/{qm}/queue|/ibmmq/rest/v2/admin/qmgr/{qm}/queue/{q}",
 		"GET /ibmmq/rest/v3/admin/qmgr/{qm}/queue|/ibmmq/rest/v3/admin/qmgr/{qm}/queue/{q}"},

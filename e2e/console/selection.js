@@ -215,6 +215,30 @@ test('Clear is refused if the queue has more messages than it states', async () 
   assert.deepEqual(orders('CLEARED'), []);
 });
 
+test('Clear is refused if other messages have replaced those that it states', async () => {
+  await show('REPLACED', 2);
+  await press('Clear 2 messages');
+  qm.mqsc('CLEAR QLOCAL(REPLACED)');
+  qm.putOrders('REPLACED', 2);
+  await run('Run and discard up to 2 messages', 'since the count; discarded: 0', '[role=alert]');
+  assert.deepEqual(orders('REPLACED'), [1, 2]);
+  await page.keyboard.press('Escape');
+  await open(page, 'object?kind=qlocal&name=REPLACED');
+  await press('Clear 2 messages');
+  await run('Run and discard up to 2 messages', 'AMQ');
+  assert.deepEqual(orders('REPLACED'), []);
+  await page.keyboard.press('Escape');
+});
+
+test('a retained publication that has replaced the one shown is not cleared', async () => {
+  qm.qmgrd('publish', ['replaced', '--retain'], 'shown');
+  await open(page, 'topics?topic=replaced');
+  await press('Clear 1 publication');
+  qm.qmgrd('publish', ['replaced', '--retain'], 'later');
+  await run('Run and discard up to 1 message', 'since the count; discarded: 0', '[role=alert]');
+  await page.keyboard.press('Escape');
+});
+
 test('a queue with messages is not deleted', async () => {
   await show('KEPT', 2);
   await open(page, 'object?kind=qlocal&name=KEPT');
@@ -268,8 +292,11 @@ test('the subscriptions of a remedy share its number', async () => {
   await press('Delete 2 durable subscriptions and 2 messages');
   await see(page, 'dialog button', 'up to 2 messages');
   qm.qmgrd('publish', ['sessions/1'], 'late');
-  await run('Run and discard up to 2 messages', 'messages to discard: 1, but the limit is 0', '[role=alert]');
-  assert.deepEqual(qm.mqsc('DISPLAY SUB(S*)').match(/SUB\(S\d\)/g), ['SUB(S2)']);
+  await run('Run and discard up to 2 messages', 'since the count; discarded: 0', '[role=alert]');
+  qm.qmgrd('publish', ['sessions/1'], 'later');
   await page.fill('dialog input', '3');
-  await run('Run and discard up to 3 messages', 'Ran 2 commands');
+  await run('Run and discard up to 3 messages', 'messages to discard: 1, but the limit is 0', '[role=alert]');
+  assert.deepEqual(qm.mqsc('DISPLAY SUB(S*)').match(/SUB\(S\d\)/g), ['SUB(S2)']);
+  await page.fill('dialog input', '4');
+  await run('Run and discard up to 4 messages', 'Ran 2 commands');
 });

@@ -44,7 +44,7 @@ func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int) (i
 	var rc mqi.RC
 	var excess error
 	q.under(func() {
-		excess = limit.Check(q.depthLocked())
+		excess = cmp.Or(limit.Check(q.depthLocked()), limit.checkArrivalsLocked(q))
 		if excess == nil {
 			rc = q.clearSome(u, size)
 		}

@@ -79,7 +79,8 @@ var Commands = []Row{
 // Routes has a row for every pattern of the HTTP server. vN is any version of the REST API.
 var Routes = []Row{
 	row(Public, 0, "GET /{$}|/healthz|/readyz|/console/{$}|/ibmmq/console/{$}|/console/login/{file}", "POST "+rest+"/login"),
-	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}", "GET /qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure"),
+	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}", "GET /qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure",
+		"GET /qmgrd/moment"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr", "GET "+rest+"/admin/qmgr/{qm}",
 		"GET "+rest+"/admin/installation", "GET "+rest+"/admin/installation/{name}"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr/{qm}/queue", "GET "+rest+"/admin/qmgr/{qm}/queue/{q}"),

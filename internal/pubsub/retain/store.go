@@ -295,6 +295,17 @@ func (s *Store) Last() uint64 {
 	return s.last
 }
 
+// Settled returns the number up to which every change has been applied or has failed.
+func (s *Store) Settled() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	settled := s.last
+	for _, list := range s.pending {
+		settled = min(settled, Number(list[0].ref)-1)
+	}
+	return settled
+}
+
 // Pending counts the topics with changes that are submitted but not applied.
 func (s *Store) Pending() int {
 	s.mu.Lock()

@@ -28,6 +28,7 @@ type Index struct {
 	soonest      int64 // no message expires before this time; 0 if none expires
 	scan         expiryScan
 	removed      uint64
+	lastArrival  Moment
 	bytes        int64
 
 	nonpersistent      int

@@ -21,6 +21,7 @@ func (x *Index) link(e *Entry, part *Part) uint32 {
 	}
 	l.tail = slot
 	l.n++
+	x.noteArrival()
 	x.count(e, 1)
 	if part != nil {
 		x.parts.add(slot, *part)

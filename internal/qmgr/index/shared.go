@@ -24,6 +24,9 @@ func (x *Index) SetGroupState(slot uint32, state GroupState) (released bool) {
 	case GroupReserved:
 		e.flags |= fReserved
 	}
+	if wasClaimed && state != GroupClaimed {
+		x.noteArrival()
+	}
 	x.noteVisible(slot)
 	return wasClaimed && e.flags&hidden == 0
 }

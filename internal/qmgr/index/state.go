@@ -67,6 +67,7 @@ func (x *Index) Restore(slot uint32) {
 	e := x.slab.at(slot)
 	e.owner = 0
 	x.clearFlags(slot, fGot)
+	x.noteArrival()
 	x.lists[e.Priority].n++
 	x.got--
 	x.uncom--

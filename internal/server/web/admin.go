@@ -30,6 +30,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		Type       string          `json:"type"`
 		Parameters json.RawMessage `json:"parameters"`
 		MaxDiscard *int            `json:"maxDiscard"`
+		CountedAt  string          `json:"countedAt"`
 	}
 	if err := json.Unmarshal(body, &typ); err != nil {
 		return exchange.Refuse("MQWB9103E", "the body is not JSON: %v", err)
@@ -78,7 +79,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	limit, err := s.discardLimit(r, cmd, typ.MaxDiscard)
+	limit, err := s.discardLimit(r, cmd, typ.MaxDiscard, typ.CountedAt)
 	if err != nil {
 		return err
 	}

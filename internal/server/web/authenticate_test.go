@@ -137,7 +137,7 @@ func runCommand(text string) string {
 // Routes that match none of these are expected to be closed to all but administrators.
 var (
 	openToAnyone  = regexp.MustCompile(`^(GET /\{\$\}|GET /healthz|GET /readyz|GET (/ibmmq)?/console/(\{\$\}|login/.*)|POST .*/login)$`)
-	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/|^GET /qmgrd/manual`)
+	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/|^GET /qmgrd/(manual|moment)`)
 	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues.*|qmgrd/topics.*|qmgrd/attributes|qmgrd/overview)$` +
 		`|^POST /qmgrd/network$`)
 )

@@ -1,11 +1,14 @@
 package web
 
 import (
+	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 func TestConsoleActsOnlyOnCountedMessages(t *testing.T) {
@@ -94,4 +97,82 @@ func TestMaxDiscardIsRefusedWhereItCannotApply(t *testing.T) {
 	for _, text := range []string{"CLEAR TOPICSTR('t') CLRTYPE(RETAINED) SCOPE(GLOBAL)", "PURGE CHANNEL(C) CHLTYPE(MQTT)"} {
 		h.runWithin(400, 5, text, "maxDiscard cannot limit")
 	}
+}
+
+func (h *httpsRig) moment() string {
+	h.t.Helper()
+	var reply struct{ Moment string }
+	_, text := h.want(200, "admin", "GET", "/qmgrd/moment", "")
+	check(h.t, json.Unmarshal([]byte(text), &reply))
+	return reply.Moment
+}
+
+// runCounted runs a command that may discard two messages, which were counted at a moment.
+func (h *httpsRig) runCounted(status int, moment, text, want string) {
+	h.t.Helper()
+	_, reply := h.want(status, "admin", "POST", "/ibmmq/rest/v2/admin/action/qmgr/"+h.opt.Name+"/mqsc",
+		fmt.Sprintf(`{"type":"runCommand","parameters":{"command":%q},"maxDiscard":2,"countedAt":%q}`, text, moment))
+	if !strings.Contains(reply, want) {
+		h.t.Fatalf("%s: no %s in %s", text, want, reply)
+	}
+}
+
+const refusedAsLate = "since the count; discarded: 0"
+
+func TestCommandRefusesWhatArrivedAfterTheCount(t *testing.T) {
+	for _, text := range []string{"CLEAR QLOCAL(Q)", "DELETE QLOCAL(Q) PURGE",
+		"DELETE SUB(MANAGED)", "CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)"} {
+		t.Run(text, func(t *testing.T) {
+			h := newHTTPS(t)
+			command(t, h.Server, "DEFINE SUB(MANAGED) TOPICSTR('t/#') DESTCLAS(MANAGED)")
+			command(t, h.Server, "DEFINE SUB(COPY) TOPICSTR('t/#') DEST(Q)")
+			command(t, h.Server, "DEFINE SUB(OTHER) TOPICSTR('other') DESTCLAS(MANAGED)")
+			_, shown := h.want(200, "admin", "POST", "/ibmmq/rest/v2/admin/action/qmgr/"+h.opt.Name+"/mqsc",
+				`{"type":"runCommand","parameters":{"command":"DISPLAY SUB(MANAGED) DEST"}}`)
+			managed := regexp.MustCompile(`DEST\(([^)]+)\)`).FindStringSubmatch(shown)[1]
+			publish := func(topic string) {
+				h.want(200, "admin", "POST", "/qmgrd/publish?retain=yes&topic="+topic, "\x00\x00\x00\x01x")
+			}
+			publish("t/1")
+			publish("t/2")
+			counted := h.moment()
+			for _, queue := range []string{"Q", managed} {
+				h.want(200, "admin", "POST", "/qmgrd/messages/delete?queue="+queue, `{"all":true,"limit":1}`)
+			}
+			publish("t/2") // there are two again
+			command(t, h.Server, "DELETE SUB(COPY)")
+			h.runCounted(200, counted, text, refusedAsLate)
+
+			counted = h.moment()
+			publish("other")
+			h.want(200, "admin", "GET", "/qmgrd/messages?queue=Q", "")
+			h.runCounted(200, counted, text, `"discarded":2`)
+		})
+	}
+}
+
+func TestClearRefusesWhatWasBackedOutAfterTheCount(t *testing.T) {
+	q := newBusyQueue(t, 1, "")
+	app := q.apps[0]
+	q.put(app)
+	q.put(app)
+	q.commit(app)
+	q.get(app.session, mqi.MQGMO_SYNCPOINT)
+	limit := &qmgr.DiscardLimit{Max: 1, Counted: new(q.s.opt.Manager.Subscriptions().Moment())}
+	q.get(app.session, mqi.MQGMO_NO_SYNCPOINT) // the counted one
+	q.backOut(app)
+	err := q.s.opt.Manager.Lookup(qmgr.ClassQueue, "A").Queue.Clear(qmgr.WithDiscardLimit(t.Context(), limit))
+	if err == nil || !strings.Contains(err.Error(), refusedAsLate) {
+		t.Fatal(err)
+	}
+}
+
+func TestCountedAtMustBeAMomentOfThisRun(t *testing.T) {
+	h := newHTTPS(t)
+	moment := h.moment()
+	for _, bad := range []string{"x", "1.2", "-" + moment, moment + "0", moment + " "} {
+		h.runCounted(400, bad, "CLEAR QLOCAL(Q)", "not a moment")
+	}
+	h.want(400, "admin", "POST", "/ibmmq/rest/v2/admin/action/qmgr/"+h.opt.Name+"/mqsc",
+		`{"type":"runCommand","parameters":{"command":"CLEAR QLOCAL(Q)"},"countedAt":"`+moment+`"}`)
 }

@@ -74,14 +74,16 @@ export function branchCard({ summary, total, exact, remedies, warnings = [], adv
 
 /**
  * Counts the branch again, so that the dialog says what its commands would remove now. Its limit is at most the button's number.
- * @param {string | null} topic @param {{remedy?: string, stated?: string}} button The data of the remedy's button.
+ * @param {string | null} topic @param {{remedy?: string, stated?: string, countedAt?: string}} button
+ *   The data of the remedy's button and of its view.
  */
-export async function offerRemedy(topic, { remedy, stated }) {
+export async function offerRemedy(topic, { remedy, stated, countedAt }) {
   /** @type {Survey} */
   const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
   const { label, effect = '', commands, discards } = remedies.find(r => r.id === remedy) ?? {};
   if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
-  askCommands({ title: label, warning: visible(effect), discards: discards && Math.min(discards, Number(stated ?? 0)) }, commands);
+  const limit = discards && Math.min(discards, Number(stated ?? 0));
+  askCommands({ title: label, warning: visible(effect), discards: limit, countedAt }, commands);
 }
 
 /** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */

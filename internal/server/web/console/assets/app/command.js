@@ -12,12 +12,14 @@ export const quote = text => `'${text.replaceAll("'", "''")}'`;
 /**
  * Runs one command. It is not sent as a script, so no value can start a second one.
  * @param {string} command
- * @param {{limit: number, used: number}} [discards] The queue manager refuses to discard more messages than are left of the limit.
+ * @param {{limit: number, used: number, countedAt?: string}} [discards] The queue manager refuses to discard more messages than are left
+ *   of the limit, and any that arrived after countedAt.
  * @returns {Promise<string>} The queue manager's reply.
  */
 export async function runCommand(command, discards = { limit: 0, used: 0 }) {
   if (/\p{Cc}/u.test(command)) throw new ApiError('MQSC cannot express a name or value with a line break or another control character.', 400);
-  const request = { type: 'runCommand', parameters: { command }, maxDiscard: Math.max(0, discards.limit - discards.used) };
+  const { limit, used, countedAt } = discards;
+  const request = { type: 'runCommand', parameters: { command }, maxDiscard: Math.max(0, limit - used), countedAt };
   /** @type {{overallCompletionCode: number, commandResponse: {text?: string[]}[], discarded?: number}} */
   const reply = await (await send('POST', mqscPath(), JSON.stringify(request))).json();
   discards.used += reply.discarded ?? 0;
@@ -27,17 +29,20 @@ export async function runCommand(command, discards = { limit: 0, used: 0 }) {
 }
 
 /**
- * Shows commands and offers to run them. The user can raise the number of messages that they may discard, since more may keep arriving.
- * @param {{title: string, warning?: string, then?: string, discards?: number}} action Without discards, they may discard none.
+ * Shows commands and offers to run them. They discard only what the page has counted, unless the user raises the number.
+ * @param {{title: string, warning?: string, then?: string, discards?: number, countedAt?: string}} action
+ *   Without discards, they may discard none.
  * @param {string[]} commands
  */
-export function askCommands({ discards, ...action }, commands) {
+export function askCommands({ discards, countedAt, ...action }, commands) {
   const limit = h('input', { type: 'number', min: 0, max: 999999999, required: true, value: discards ?? 0 });
+  /** @type {{limit: number, used: number, countedAt?: string}} */
   const budget = { limit: 0, used: 0 };
   let done = 0; // a second attempt continues with the command that failed
   /** @type {import('./dialog.js').Action['run']} */
   const run = async (report, cancelled) => {
     budget.limit = limit.valueAsNumber;
+    budget.countedAt = discards && budget.limit <= discards ? countedAt : undefined;
     limit.readOnly = true;
     try {
       if (commands.length === 1) return await runCommand(commands[0], budget);
@@ -54,7 +59,8 @@ export function askCommands({ discards, ...action }, commands) {
   const verb = () => (discards === undefined ? 'Run' : `Run and discard up to ${count(limit.valueAsNumber || 0, 'message')}`);
   const submit = ask({ ...action, verb: verb(), run }, h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
     commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`),
-    discards !== undefined && h('label', {}, 'Refuse if there are more messages than ', limit));
+    discards !== undefined && h('label', {}, 'Refuse if there are more messages than ', limit),
+    discards !== undefined && h('p', { class: 'muted' }, 'To include messages that arrived after the count, raise the number.'));
   limit.oninput = () => (submit.textContent = verb());
 }
 
@@ -76,7 +82,8 @@ export const withMessages = (label, discards) => (discards ? `${label} and ${cou
 export function onCommandButton({ target }) {
   if (!(target instanceof HTMLButtonElement) || target.dataset.command === undefined) return;
   const { command, warning, then, discards } = target.dataset;
-  askCommands({ title: target.textContent ?? '', warning, then, discards: discards === undefined ? undefined : Number(discards) }, [command]);
+  const title = target.textContent ?? '', countedAt = target.closest('main')?.dataset.countedAt;
+  askCommands({ title, warning, then, countedAt, discards: discards === undefined ? undefined : Number(discards) }, [command]);
 }
 
 /** @param {string} name */

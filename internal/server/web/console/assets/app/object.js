@@ -89,10 +89,10 @@ export function objectView(view) {
   view.show(name === null ? `Create ${kind.toUpperCase()}` : `${kind.toUpperCase()} ${name}`, content, changeList(view, name ?? ''));
   if (name === null) view.attempt(async () => content.append(await createForm(kind, view.params.get('type'))));
   else {
-    view.load(async () => {
+    view.load(view.counting(async () => {
       const element = await alterForm(kind, name, view.params.get('id'), view.params.get('type'));
       return () => content.replaceChildren(element);
-    });
+    }));
   }
 }
 

@@ -32,7 +32,7 @@ function state(view, name, clear) {
   element.addEventListener('click', ({ target }) => {
     if (target instanceof HTMLElement && 'retry' in target.dataset) view.attempt(retryAll);
   });
-  view.poll(async () => {
+  view.poll(view.counting(async () => {
     await traffic.loadHistory({ name });
     /** @type {import('./traffic.js').QueuePage} */
     const page = await get('qmgrd/queues', { name });
@@ -49,7 +49,7 @@ function state(view, name, clear) {
         h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies, helpLink({ manual })));
       update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());
     };
-  });
+  }));
   return element;
 }
 

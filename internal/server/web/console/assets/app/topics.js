@@ -42,7 +42,8 @@ export function topicsView(view) {
   view.show('Topics', form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
     summary, filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
   summary.onclick = ({ target: clicked }) => {
-    if (clicked instanceof HTMLElement && clicked.dataset.remedy) view.attempt(() => offerRemedy(topic, { ...clicked.dataset }));
+    if (!(clicked instanceof HTMLElement) || !clicked.dataset.remedy) return;
+    view.attempt(() => offerRemedy(topic, { ...view.element.dataset, ...clicked.dataset }));
   };
   /** @type {import('./chart.js').Point[]} */
   let points = [];
@@ -67,7 +68,7 @@ export function topicsView(view) {
     }
     return undefined;
   };
-  pager.reload = view.poll(async () => {
+  pager.reload = view.poll(view.counting(async () => {
     if (!points.length || points.length > MAX_POINTS) points = await get('qmgrd/topics/history');
     const survey = await loadSurvey();
     /** @type {TopicPage} */
@@ -84,7 +85,7 @@ export function topicsView(view) {
       pager.show(page.children.length, page.next, page.self.children);
       if (survey) pager.element.hidden = true;
     };
-  });
+  }));
 }
 
 /** Describes a branch, and its own topic if more than children keep that. @param {TopicPage} page @param {import('./branches.js').Survey} [survey] */

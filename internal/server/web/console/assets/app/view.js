@@ -1,4 +1,4 @@
-import { ApiError, queryString, session } from './api.js';
+import { ApiError, get, queryString, session } from './api.js';
 import { h, update } from './dom.js';
 
 const REFRESH_MS = 3000;
@@ -77,6 +77,22 @@ export class View {
     this.#reloads.push(reload);
     reload();
     return reload;
+  }
+
+  /**
+   * Wraps the loader whose numbers the buttons that discard messages state. Their commands then refuse later arrivals.
+   * @param {Loader} loader @returns {Loader}
+   */
+  counting(loader) {
+    return async () => {
+      /** @type {{moment: string}} */
+      const { moment } = await get('qmgrd/moment');
+      const render = await loader();
+      return () => {
+        this.element.dataset.countedAt = moment;
+        render();
+      };
+    };
   }
 
   /** Loads everything again, after an action. */
