@@ -152,11 +152,13 @@ func (m *Manager) sendReport(u *uow, r *report) {
 }
 
 // stake says whether an undeliverable report is worth the last resort. An exception report may hold all that is left of its
-// message, and a persistent one may be a receipt. A report that its user may not put must not get a second chance as a dead letter.
+// message, and a persistent one may be a receipt. But a dead letter can be retried with an administrator's authority, so the user's
+// own must have been checked, which is impossible for a queue that does not exist.
 func (r *report) stake(refusal mqi.RC) mover.Stake {
 	md := &r.head.MD
 	onlyInforms := md.Feedback == mqi.MQFB_COA || md.Feedback == mqi.MQFB_COD || md.Feedback == mqi.MQFB_EXPIRATION
-	if refusal == mqi.MQRC_NOT_AUTHORIZED || onlyInforms && md.Persistence != mqi.MQPER_PERSISTENT {
+	authorized := r.checked && (mover.Classify(refusal) != mover.Refused || r.who != nil && r.who.Admin)
+	if !authorized || onlyInforms && md.Persistence != mqi.MQPER_PERSISTENT {
 		return mover.Expendable
 	}
 	return mover.CannotWait

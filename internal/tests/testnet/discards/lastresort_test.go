@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -128,4 +129,29 @@ func floodAndGoOn(t *testing.T, o testnet.Options) {
 	b.Restart()
 	wantTexts(t, b.Drain("HIGH"), "saved")
 	b.WaitDepth("Q", 4)
+}
+
+func TestAReportGetsNoAuthorityFromTheLastResort(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := start(t, "QM1", embedded)
+		n.MQSC(`DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER('app')
+DEFINE QLOCAL(RECEIPTS) MAXDEPTH(0)
+DEFINE QLOCAL(FORBIDDEN) MAXDEPTH(0)
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT,INQ)
+SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)
+SET AUTHREC PROFILE(RECEIPTS) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)`)
+		c, err := mq.Connect(t.Context(), n.ClientOptions("APP"))
+		check(t, err)
+		defer c.Close()
+		q, err := c.Open(t.Context(), "Q", mq.Output)
+		check(t, err)
+		for _, replyTo := range []string{"MISSING", "FORBIDDEN", "RECEIPTS"} {
+			m := persistent(replyTo)
+			m.Report, m.ReplyTo = mqi.MQRO_COA_WITH_FULL_DATA, replyTo
+			check(t, q.Put(t.Context(), m, mq.PutOptions{}))
+		}
+		if kept := n.Drain(lastResort); len(kept) != 1 || !strings.HasSuffix(kept[0], "RECEIPTS") {
+			t.Errorf("the last resort has %q", kept)
+		}
+	})
 }

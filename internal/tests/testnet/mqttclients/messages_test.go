@@ -40,13 +40,33 @@ DEFINE SUB(S) TOPICSTR('home/#') DEST(ORDERS) SELECTOR('mqtt.clientId = ''sensor
 
 		must(t, s.publishFromMQ("news/c++", persistent("no MQTT topic")))
 		c.expectNothing()
-		s.WaitDepth("DLQ", 1)
-		s.MQSC("ALTER QMGR DEADQ(' ')")
-		must(t, s.publishFromMQ("news/c++", persistent("for the last resort")))
-		s.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", 1)
-		must(t, s.publishFromMQ("news/c++", mq.NewText("QoS 0")))
 		s.WaitDiscard(discard.NotForMQTT)
 	})
+}
+
+func TestWhatMQTTCannotCarryIsKeptForADurableSession(t *testing.T) {
+	eachVersion(t, func(t *testing.T, s *server) {
+		s.MQSC("DEFINE TOPIC(BRIEF) TOPICSTR('news/brief') USEDLQ(NO)")
+		c := s.resume("c").subscribe(1, "news/#")
+		must(t, s.publishFromMQ("news/c++", mq.NewText("QoS 0")))
+		must(t, s.publishFromMQ("news/brief/c++", persistent("USEDLQ(NO)")))
+		must(t, s.publishFromMQ("news/c++", persistent("dead")))
+		must(t, s.publishFromMQ("news/go", persistent("next")))
+		c.expect("next")
+		equal(t, "dead letters", s.Depth("DLQ"), 1)
+		s.MQSC("ALTER QMGR DEADQ(' ')")
+		must(t, s.publishFromMQ("news/c++", persistent("kept")))
+		s.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", 1)
+	})
+}
+
+func TestARetainedMessageThatIsTooLongCausesNoDeadLetter(t *testing.T) {
+	s := newServer(t, 5)
+	s.dial("p").send(message{topic: "t", body: strings.Repeat("x", 200), qos: 1, retain: true})
+	limits := &v5.Properties{MaximumPacketSize: new(uint32(100)), SessionExpiryInterval: new(uint32(60))}
+	s.connect(hello{id: "c", props: limits}).subscribe(1, "t")
+	s.WaitDiscard(discard.NotForMQTT)
+	equal(t, "dead letters", s.Depth("DLQ"), 0)
 }
 
 func TestDeliveryHasTheLowerQoS(t *testing.T) {

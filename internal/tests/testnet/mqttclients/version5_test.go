@@ -8,6 +8,7 @@ import (
 
 	v5 "github.com/eclipse/paho.golang/packets"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
@@ -76,7 +77,7 @@ func TestTheLimitsOfBothSidesAreObeyed(t *testing.T) {
 	equal(t, "the first message, and those beyond the limit", []any{first.topic, first.body, len(c.early)}, []any{"t", "1", 0})
 	c.ack(v5.PUBACK, first.id)
 	c.expect("3")
-	s.WaitDepth("DLQ", 1)
+	s.WaitDiscard(discard.NotForMQTT)
 
 	p.write(p.publishPacket(message{topic: "t", props: &v5.Properties{TopicAlias: new(uint16(33))}}))
 	p.wantEnd(0x94)
