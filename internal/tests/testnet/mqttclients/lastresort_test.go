@@ -33,7 +33,7 @@ func TestCopiesOnTheLastResortAreShownAndRetried(t *testing.T) {
 			s.resume("sleeper").subscribe(1, "t/+").disconnect()
 			s.dial("p").publish("t/a", 1, "1", "2", "3", "4")
 			s.WaitDepth(queue, 2)
-			s.MQSC("ALTER QMGR DEADQ(" + retry.deadQ + ")")
+			s.MQSC("ALTER QMGR DEADQ(%s)", retry.deadQ)
 			s.WaitTop("Dead letters", "2 on the last resort", "MQRC_Q_FULL")
 			contains(t, s.fetch("/qmgrd/queues?name="+queue), `"deadLetter":true`)
 			contains(t, s.fetch("/qmgrd/queues"), queue)
