@@ -78,7 +78,10 @@ eventually() {
 }
 
 # refused [OPTION...]: a client without credentials gets 2035.
-refused() { prints 2035 qmgrd put QM1 ORDERS --connect localhost:1414 --channel APP.SVRCONN "$@" <<<hi; }
+refused() {
+  [ "${1-}" = --channel ] || set -- --channel APP.SVRCONN "$@"
+  prints 2035 qmgrd put QM1 ORDERS --connect localhost:1414 "$@" <<<hi
+}
 
 # answers STATUS PATH [CURL OPTION...]
 answers() { prints "^$1\$" curl -sS --cacert data/QM1/https/tls.crt -o /dev/null -w '%{http_code}' "${@:3}" "https://localhost:9443$2"; }
