@@ -4,12 +4,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // addChannels adds the message channel engine.
 func (d *daemon) addChannels(f *features) error {
-	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.security.keys, Spiller: store.SpillerOf(d.store),
+	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.security.keys, Spiller: d.store,
 		NoAutoStart: d.opt.NoAutoStart, LoopbackOnly: d.loopbackOnly(), Isolated: d.isolation(), RecordMsgIDs: d.ha.link() != nil,
 		Dial: d.sim.Dial})
 	d.channels = e

@@ -9,7 +9,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/server/mqtt"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // addAMQP adds AMQP channels.
@@ -31,7 +30,7 @@ func (d *daemon) addMQTT(f *features) error {
 }
 
 func (d *daemon) portOptions(f *features) portchannel.Options {
-	return portchannel.Options{User: f.options.User, Version: Version, Spiller: store.SpillerOf(d.store), NoAutoStart: d.opt.NoAutoStart,
+	return portchannel.Options{User: f.options.User, Version: Version, Spiller: d.store, NoAutoStart: d.opt.NoAutoStart,
 		Listen: d.listenForChannel}
 }
 

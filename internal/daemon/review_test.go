@@ -30,6 +30,7 @@ func TestFaultEndsWithItsCode(t *testing.T) {
 		h := services.New(new(zerolog.Nop()), dir, clock.Real())
 		code := -1
 		d := &daemon{process: &process{dir: dir, unit: &notify.Unit{}, services: h, opt: Options{Exit: func(c int) { code = c }}}}
+		d.store = store.OpenMem()
 		d.exit(lifecycle.State{Phase: lifecycle.Stopping, Fault: fault})
 		b, err := os.ReadFile(filepath.Join(dir, qmdir.StateName))
 		if err != nil {

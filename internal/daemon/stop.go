@@ -171,7 +171,7 @@ func (d *daemon) exit(s lifecycle.State) {
 	}
 	d.services.SignalAll()
 	state := qmdir.State{Status: status}
-	if keeper, ok := d.store.(store.Keeper); ok && s.Mode != store.Preempt && keeper.Unsaved() {
+	if s.Mode != store.Preempt && d.store.Unsaved() {
 		state.LossAt = d.clk.Now().UnixNano()
 		d.log.Error().Str(obs.FieldAMQ, "AMQ7492E").
 			Msg("MQ_GRACE_PERIOD ended before the NPMCLASS(HIGH) or delayed nonpersistent messages were saved, so some or all of them are lost")

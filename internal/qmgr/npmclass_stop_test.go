@@ -38,7 +38,6 @@ func TestSavedMessagesStayUntilTheStartUpScriptsAreComplete(t *testing.T) {
 // watchedLoad calls loading before the messages are read.
 type watchedLoad struct {
 	store.Store
-	store.Keeper
 	loading func()
 }
 
@@ -52,7 +51,7 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 	r, configured := newSavedRig(t, false), false
 	wantReserved := func(when string, want bool) {
 		t.Helper()
-		if got := r.st.(store.Keeper).Unsaved(); got != want {
+		if got := r.st.Unsaved(); got != want {
 			t.Errorf("%s: space is reserved: %t, want %t", when, got, want)
 		}
 	}
@@ -76,7 +75,7 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 	r.faults.SetRoom(-1)
 	st, err := store.Start(r.store)
 	wantRC(t, err, 0)
-	r.st, r.opt.Store = st, watchedLoad{st, st.(store.Keeper), func() { wantReserved("while the messages are loaded", true) }}
+	r.st, r.opt.Store = st, watchedLoad{st, func() { wantReserved("while the messages are loaded", true) }}
 	r.objRig.open()
 	if got := r.m.Lookup(ClassQueue, "SAVED").Queue.depth(); got != messages {
 		t.Errorf("%d of %d messages have survived", got, messages)
@@ -95,7 +94,7 @@ func TestFailedDeletionLeavesTheSpaceReserved(t *testing.T) {
 	q.setDead(true)
 	ReviewStopSpace(r.m)
 	q.setDead(false)
-	if !r.st.(store.Keeper).Unsaved() {
+	if !r.st.Unsaved() {
 		t.Error("no space is reserved")
 	}
 }
@@ -120,7 +119,7 @@ func TestStoreReservesSpaceForEachMessageThatAStopMaySave(t *testing.T) {
 			} else {
 				r.put(r.c, h, 0)
 			}
-			if reserved := r.st.(store.Keeper).Unsaved(); reserved != c.reserved {
+			if reserved := r.st.Unsaved(); reserved != c.reserved {
 				t.Errorf("space is reserved: %t, want %t", reserved, c.reserved)
 			}
 		})

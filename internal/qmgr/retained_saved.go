@@ -17,12 +17,11 @@ var errRetainedDuringStop = errors.New("a retained publication was replaced or c
 // closeStore saves or discards the nonpersistent retained publications, and closes the store.
 func closeStore(m *Manager, mode store.StopMode) error {
 	retained := m.subs.retain
-	stash, canSave := m.opt.Store.(store.Stasher)
 	o := m.Lookup(ClassQueue, RetainedQueue)
 	var lost error
-	saves := canSave && mode != store.Preempt && o != nil && o.Queue != nil && o.Queue.savesNonpersistent()
+	saves := mode != store.Preempt && o != nil && o.Queue != nil && o.Queue.savesNonpersistent()
 	if saves {
-		lost = retained.Save(stash)
+		lost = retained.Save(m.opt.Store)
 	} else {
 		m.Discarded(discard.Event{Reason: discard.Stopped, Count: retained.Nonpersistent(), Object: RetainedQueue,
 			Detail: "nonpersistent retained publications"})
@@ -49,11 +48,7 @@ func closeStore(m *Manager, mode store.StopMode) error {
 // restoreRetained is the last step of loading, so that a start that fails leaves the publications saved. It must not prevent a start.
 func (subs *Subscriptions) restoreRetained() {
 	m := subs.m
-	stash, ok := m.opt.Store.(store.Stasher)
-	if !ok {
-		return
-	}
-	err := subs.retain.Restore(stash, m.opt.Clock.Now(), func(c *retain.Change) error {
+	err := subs.retain.Restore(m.opt.Store, m.opt.Clock.Now(), func(c *retain.Change) error {
 		if rc := m.spillRetained(c); rc != 0 {
 			return mqi.E("restore", RetainedQueue, rc)
 		}

@@ -199,20 +199,19 @@ func TestSavedRetainedPublicationsOutlastAFailedOrUnfinishedStart(t *testing.T) 
 // watchedStash calls stashed after each record.
 type watchedStash struct {
 	store.Store
-	store.Stasher
 	stashed func(head, body []byte)
 }
 
 func (s *watchedStash) Stash(head, body []byte) error {
 	defer s.stashed(head, body)
-	return s.Stasher.Stash(head, body)
+	return s.Store.Stash(head, body)
 }
 
 func (r *savedRig) watchStash(stashed func(head, body []byte)) {
 	wantRC(r.t, r.stop(store.Immediate), 0)
 	st, err := store.Start(r.store)
 	wantRC(r.t, err, 0)
-	r.st, r.opt.Store = st, &watchedStash{st, st.(store.Stasher), stashed}
+	r.st, r.opt.Store = st, &watchedStash{st, stashed}
 	r.open()
 	r.c = r.connect("app")
 }

@@ -89,12 +89,11 @@ func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, head *msghead.Head,
 func (q *Queue) holdBody(data []byte) (body backend.Body, err error) {
 	held := int64(len(data))
 	q.under(func() { held += q.shared.held })
-	to, ok := q.m.opt.Store.(store.Spiller)
-	if !ok || len(data) < minSpilled || held < spillFrom || held < spillAlways && !membudget.Tight() {
+	if len(data) < minSpilled || held < spillFrom || held < spillAlways && !membudget.Tight() {
 		return backend.InMemory(data), nil
 	}
 	for piece := range slices.Chunk(data, backend.PieceSize) {
-		spilled, err := to.Spill(piece)
+		spilled, err := q.m.opt.Store.Spill(piece)
 		if err != nil {
 			body.Free()
 			return nil, err

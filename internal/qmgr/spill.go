@@ -4,7 +4,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // Units of work and retained publications keep within the memory budget (docs/reference/limits.md).
@@ -25,13 +24,12 @@ func (m *Manager) spillUnit(u *uow) mqi.RC {
 	if u == nil || u.tx.Unspilled() < max(spillFrom, int(u.spillCheck)) {
 		return 0
 	}
-	to, ok := m.opt.Store.(store.Spiller)
-	if !ok || u.tx.Unspilled() < spillAlways && !membudget.Tight() {
+	if u.tx.Unspilled() < spillAlways && !membudget.Tight() {
 		u.spillCheck = int32(min(u.tx.Unspilled()+spillCheckStep, spillAlways))
 		return 0
 	}
 	u.spillCheck = 0
-	if err := u.tx.SpillBodies(to); err != nil {
+	if err := u.tx.SpillBodies(m.opt.Store); err != nil {
 		m.noteStore(nil, err)
 		return mqi.MQRC_STORAGE_MEDIUM_FULL
 	}
@@ -52,12 +50,11 @@ func (c *Conn) mayHoldRetained(size int) mqi.RC {
 
 // spillRetained moves the body of a nonpersistent retained publication to disk if memory is tight.
 func (m *Manager) spillRetained(op *retain.Change) mqi.RC {
-	to, ok := m.opt.Store.(store.Spiller)
-	if !ok || op.Persistent || len(op.Body) <= retain.InlineBody || !membudget.Tight() {
+	if op.Persistent || len(op.Body) <= retain.InlineBody || !membudget.Tight() {
 		return 0
 	}
 	var err error
-	if op.Spilled, err = to.Spill(op.Body); err != nil {
+	if op.Spilled, err = m.opt.Store.Spill(op.Body); err != nil {
 		m.noteStore(nil, err)
 		return mqi.MQRC_STORAGE_MEDIUM_FULL
 	}

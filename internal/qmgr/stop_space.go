@@ -5,13 +5,9 @@ import "github.com/qmgrd/qmgrd/internal/store"
 // promiseStopSpace tells the store whether a shutdown needs disk space for the queue's nonpersistent messages. A delayed message
 // or a stored reply gets its class only at the shutdown, so all of those count. q.mu is held, unless the queue is new.
 func (q *Queue) promiseStopSpace() {
-	keeper, ok := q.m.opt.Store.(store.Keeper)
-	if !ok {
-		return
-	}
 	keep := !q.dead && (q.savesNonpersistent() || q.inheritsNPMClass())
 	if keep || q.m.rt.loaded.Load() { // before that, any queue may have restored messages, whose space the store still holds
-		keeper.WillKeep(q.qid, keep)
+		q.m.opt.Store.SetClass(q.qid, store.ClassOf(keep))
 	}
 }
 
@@ -25,9 +21,4 @@ func ReviewStopSpace(m *Manager) {
 }
 
 // CanSaveNonpersistent returns an error if NPMCLASS(HIGH) covers more messages than a shutdown has disk space for.
-func (m *Manager) CanSaveNonpersistent() error {
-	if keeper, ok := m.opt.Store.(store.Keeper); ok {
-		return keeper.CanKeep()
-	}
-	return nil
-}
+func (m *Manager) CanSaveNonpersistent() error { return m.opt.Store.CanKeep() }

@@ -295,8 +295,12 @@ func (s *logStore) unpinFiles(files []fileID) error {
 	unpin := s.unpin
 	for _, q := range s.vol.qids() {
 		unpin = s.unpinWithinSpace
-		s.WillKeep(q, true)
-		defer s.forgetClass(q)
+		s.SetClass(q, High)
+		defer func() {
+			s.allocating.Lock() // allocateKept must see the promise or the class
+			defer s.allocating.Unlock()
+			s.SetClass(q, restored)
+		}()
 	}
 	for _, id := range files {
 		bodies, err := s.state.bodiesIn(id)

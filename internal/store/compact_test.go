@@ -36,7 +36,7 @@ func backlog(t *testing.T, s store.Store) {
 		}
 	}
 	ctx := t.Context()
-	err := errors.Join(puts.SpillBodies(s.(store.Spiller)), s.Submit(&puts).Wait(ctx), s.Checkpoint(ctx), s.Submit(&rest).Wait(ctx))
+	err := errors.Join(puts.SpillBodies(s), s.Submit(&puts).Wait(ctx), s.Checkpoint(ctx), s.Submit(&rest).Wait(ctx))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestSpilledCopiesOfAPublicationAreLoggedOnce(t *testing.T) {
 			tx.Put(q+1, store.Seq(i+1), store.Rec{Head: []byte("h"), Body: body, Persistent: true})
 		}
 	}
-	if err := errors.Join(tx.SpillBodies(store.SpillerOf(s)), s.Submit(&tx).Wait(t.Context())); err != nil {
+	if err := errors.Join(tx.SpillBodies(s), s.Submit(&tx).Wait(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	if n := s.Stats().LogNeeded; n == 0 || n > 60_000 {

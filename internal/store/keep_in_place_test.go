@@ -337,7 +337,7 @@ func newFaultRig(t *testing.T) *faultRig {
 	r.stopInPlace()
 	r.ok(writeFormat(r.disk, r.opt.Dir, formatLog)) // so that the next stop has every step
 	r.open()
-	r.s.WillKeep(1, true)
+	r.s.SetClass(1, High)
 	r.s.spill.buffer = spillBuffer{size: 16 << 10}
 	for _, i := range []int{0, 5, 9} {
 		m.get(i)
@@ -513,7 +513,7 @@ func TestStopAfterAStartThatCouldNotRenameKeptSpill(t *testing.T) {
 
 func TestStopInPlaceAndTheNextStartNeedNoFreeSpace(t *testing.T) {
 	r := newSpillRig(t, Options{MemoryLimit: 100 << 10})
-	r.s.WillKeep(1, true)
+	r.s.SetClass(1, High)
 	m := r.queue(1, 1)
 	m.fill(2000, 100)
 	for i := range 100 {

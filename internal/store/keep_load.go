@@ -60,7 +60,7 @@ func (s *logStore) takeKept() error {
 		}
 	}
 	for _, q := range s.vol.qids() {
-		s.vol.noteRestored(q)
+		s.SetClass(q, restored)
 	}
 	return nil
 }

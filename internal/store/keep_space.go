@@ -9,58 +9,12 @@ import (
 
 // The space that a stop needs for NPMCLASS(HIGH) messages is promised when they are put.
 
-// Keeper is a store that needs disk space to keep nonpersistent messages at Close.
-type Keeper interface {
-	// WillKeep says whether Close is going to keep the messages of a queue. If so, puts that could not be kept are refused.
-	WillKeep(q QID, keep bool)
-	// CanKeep returns ErrFull if the disk lacks space for the messages that those queues hold.
-	CanKeep() error
-	// Unsaved reports whether there are such messages, and Close has not finished saving them.
-	Unsaved() bool
-}
-
-// WillKeep implements Keeper.
-func (s *logStore) WillKeep(q QID, keep bool) {
-	v := s.vol
-	v.mu.Lock()
-	delete(v.restored, q)
-	if v.keptQueues[q] == keep {
-		v.mu.Unlock()
-		return
-	}
-	before := v.stopCost(v.toKeep)
-	delete(v.keptQueues, q)
-	if keep {
-		v.keptQueues[q] = true
-	}
-	if m := v.queues[q]; m != nil {
-		size := m.size
-		v.count(m, size, -1)
-		m.kept = keep
-		v.count(m, size, 1)
-	}
-	added := space.Cost{Stop: max(v.stopCost(v.toKeep)-before, 0)}
-	v.mu.Unlock()
-	s.disk.charge(added)
-	s.disk.settle(added)
-}
-
-// Unsaved implements Keeper.
+// Unsaved implements Store.
 func (s *logStore) Unsaved() bool {
 	v := s.vol
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return (v.toKeep.messages > 0 || v.awaitsClass()) && !v.saved.Load()
-}
-
-// awaitsClass reports whether WillKeep has still to be called for restored messages. v.mu is held.
-func (v *volatile) awaitsClass() bool {
-	for q := range v.restored {
-		if v.queues[q] != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // holdsSpaceOfLastStop reports whether restored messages need the space that discardKept has left, although measure omits them as yet.
@@ -70,21 +24,7 @@ func (v *volatile) holdsSpaceOfLastStop() bool {
 	return !v.replicated && v.awaitsClass()
 }
 
-func (v *volatile) noteRestored(q QID) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.restored[q] = true
-}
-
-// forgetClass undoes WillKeep for restored messages, which go on holding the space of the last stop.
-func (s *logStore) forgetClass(q QID) {
-	s.allocating.Lock()
-	defer s.allocating.Unlock()
-	s.WillKeep(q, false)
-	s.vol.noteRestored(q)
-}
-
-// CanKeep implements Keeper.
+// CanKeep implements Store.
 func (s *logStore) CanKeep() error {
 	if stop := s.disk.refresh().Disk().Stop; stop.Needed <= stop.Allocated {
 		return nil

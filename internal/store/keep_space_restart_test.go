@@ -42,7 +42,7 @@ func TestRestoredMessagesKeepTheirSpace(t *testing.T) {
 					r.open()
 					r.s.reviewSpace() // a slow start has not yet said which queues are kept
 					r.disk.SetRoom(0)
-					r.s.WillKeep(1, true)
+					r.s.SetClass(1, High)
 					r.s.reviewSpace()
 					r.disk.SetRoom(0)
 					if inPlace := r.stop(); row.firstInPlace && !inPlace {
@@ -66,7 +66,7 @@ func TestSpaceOfRestoredMessagesReturnsOnceTheyAreConsumed(t *testing.T) {
 			r.disk.SetRoom(0)
 		}
 		r.open()
-		r.s.WillKeep(1, true)
+		r.s.SetClass(1, High)
 		for len(m.seqs) > 0 {
 			m.get(0)
 		}
@@ -82,7 +82,7 @@ func TestSpaceOfRestoredMessagesReturnsOnceTheyAreConsumed(t *testing.T) {
 func TestStopCopiesIfReferencesWouldDisplaceMessagesInMemory(t *testing.T) {
 	r := newSpillRig(t, Options{MemoryLimit: 4 << 20, Clock: clock.NewFake(time.Unix(0, 0))})
 	r.ok(r.s.requireFormat(formatKeptSpill))
-	r.s.WillKeep(1, true)
+	r.s.SetClass(1, High)
 	m := r.queue(1, 1)
 	m.fill(300, 20<<10)
 	r.s.reviewSpace()

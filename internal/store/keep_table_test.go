@@ -65,8 +65,8 @@ func (r *savingRig) start() {
 }
 
 func (r *savingRig) setClasses() {
-	r.s.WillKeep(1, true)
-	r.s.WillKeep(2, false)
+	r.s.SetClass(1, High)
+	r.s.SetClass(2, Normal)
 }
 
 // end closes the store. Preempt stands for a kill, and a start that fails has set no classes.

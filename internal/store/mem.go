@@ -23,6 +23,7 @@ type memStore struct {
 	tables  map[Table]map[string][]byte
 	pers    *volatile // the persistent messages
 	vol     *volatile
+	stashed []Rec
 	closed  bool
 	commits uint64
 	failed  chan struct{}
@@ -168,6 +169,36 @@ func (m *memStore) Range(table Table, from, to []byte, fn func(k, v []byte) erro
 }
 
 func (m *memStore) Checkpoint(context.Context) error { return nil }
+
+// Spill keeps a copy in memory.
+func (m *memStore) Spill(value []byte) (*Spilled, error) {
+	return &Spilled{vol: m.vol, at: extent{body: uint32(len(value))}, value: bytes.Clone(value)}, nil
+}
+
+func (m *memStore) spillFor(_ *Tx, value []byte) (*Spilled, error) { return m.Spill(value) }
+
+// Close saves nothing, so no class needs space.
+
+func (m *memStore) SetClass(QID, Class) {}
+func (m *memStore) CanKeep() error      { return nil }
+func (m *memStore) Unsaved() bool       { return false }
+
+func (m *memStore) Stash(head, body []byte) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stashed = append(m.stashed, Rec{Head: head, Body: body}.clone())
+	return nil
+}
+
+func (m *memStore) Unstash(fn func(Rec, error)) {
+	m.mu.Lock()
+	records := m.stashed
+	m.stashed = nil
+	m.mu.Unlock()
+	for _, rec := range records {
+		fn(rec, nil)
+	}
+}
 
 func (m *memStore) Close(StopMode, func(QID) bool) error {
 	m.mu.Lock()

@@ -15,7 +15,7 @@ import (
 type SpaceReport struct {
 	space.Measurement
 	Index   uint64 `json:"index"`
-	Unsaved bool   `json:"-"` // as in Keeper
+	Unsaved bool   `json:"-"` // as in Store
 }
 
 // ReplicaSpace describes the disks of the replicas.

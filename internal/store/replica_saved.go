@@ -118,8 +118,10 @@ func lacksSpace(err error) bool { return errors.Is(err, ErrFull) && !errors.Is(e
 // restoreBatch deletes the table's entries, and in the same unit of work puts the messages that loadSaved has left.
 func (s *logStore) restoreBatch(ctx context.Context, batch []savedMessage, report func(discarded error)) error {
 	var missing []savedMessage
-	for _, m := range batch {
-		s.vol.noteRestored(m.q)
+	for i, m := range batch {
+		if i == 0 || m.q != batch[i-1].q {
+			s.SetClass(m.q, restored)
+		}
 		if s.vol.messageSize(m.q, m.seq) == 0 {
 			missing = append(missing, m)
 		}

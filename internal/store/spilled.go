@@ -11,19 +11,14 @@ type Spilled struct {
 	vol     *volatile
 	at      extent
 	cleanup runtime.Cleanup
-	freed   bool // guarded by vol.mu
+	freed   bool   // guarded by vol.mu
+	value   []byte // in a store without files
 }
 
-// Spiller is a store that has a spill file.
+// Spiller is the part of Store that holds values on their way to or from a queue.
 type Spiller interface {
 	// Spill writes a value to the spill file.
 	Spill(value []byte) (*Spilled, error)
-}
-
-// SpillerOf returns s as a Spiller, or nil if it has no spill file.
-func SpillerOf(s Store) Spiller {
-	to, _ := s.(Spiller)
-	return to
 }
 
 // Spill implements Spiller.
@@ -78,10 +73,15 @@ func (s *Spilled) Read() ([]byte, error) {
 func (s *Spilled) ReadInto(b []byte) error {
 	s.vol.mu.RLock()
 	defer s.vol.mu.RUnlock()
-	if s.freed || s.vol.spill.stopped() {
+	switch file := s.vol.spill; {
+	case s.freed || file != nil && file.stopped():
 		return ErrClosed
+	case file == nil:
+		copy(b, s.value)
+		return nil
+	default:
+		return file.readValue(b, s.at)
 	}
-	return s.vol.spill.readValue(b, s.at)
 }
 
 // Free releases the value's space. It may be called again, and on nil.
@@ -91,11 +91,11 @@ func (s *Spilled) Free() {
 	}
 	s.vol.mu.Lock()
 	defer s.vol.mu.Unlock()
-	if !s.freed {
-		s.freed = true
+	if !s.freed && s.vol.spill != nil {
 		s.cleanup.Stop()
 		s.vol.spill.free(s.at)
 	}
+	s.freed, s.value = true, nil
 }
 
 // minSpilled is the length of the shortest body that is worth spilling.
@@ -105,14 +105,8 @@ const minSpilled = 512
 func (t *Tx) Unspilled() int { return t.bytes - t.spilledBytes }
 
 // SpillBodies moves the bodies of the unit's puts to the spill file. After an error the unit is still complete.
-func (t *Tx) SpillBodies(to Spiller) error {
-	spill := to.Spill
-	if disk, ok := to.(interface {
-		spillFor(*Tx, []byte) (*Spilled, error)
-	}); ok {
-		soFar := &Tx{ops: t.ops} // later intents may change the class of t
-		spill = func(body []byte) (*Spilled, error) { return disk.spillFor(soFar, body) }
-	}
+func (t *Tx) SpillBodies(to Store) error {
+	soFar := &Tx{ops: t.ops} // later intents may change the class of t
 	shared := map[span]*Spilled{}
 	for ; t.spilledOps < len(t.ops); t.spilledOps++ {
 		o := &t.ops[t.spilledOps]
@@ -121,7 +115,7 @@ func (t *Tx) SpillBodies(to Spiller) error {
 		}
 		id := spanOf(o.b)
 		if shared[id] == nil {
-			s, err := spill(o.b)
+			s, err := to.spillFor(soFar, o.b)
 			if err != nil {
 				return err
 			}

@@ -13,18 +13,9 @@ const StashQID QID = math.MaxUint32
 // unstashTrim is how many bytes Unstash reads before it returns their disk space, which the caller may need to spill bodies again.
 const unstashTrim = 16 << 20
 
-// Stasher is a store that can take nonpersistent retained publications across a clean stop. It treats their records as nonpersistent
-// messages of the queue StashQID, so Close saves them if its keep says so, and no crash can bring them back.
-type Stasher interface {
-	// Stash writes a record to the spill file. It has the disk space of a put to an NPMCLASS(HIGH) queue, and must not run concurrently.
-	Stash(head, body []byte) error
-	// Unstash removes the records one by one. It passes each to fn, which owns its slices, or else the reason why it cannot be read.
-	Unstash(fn func(Rec, error))
-}
-
-// Stash implements Stasher.
+// Stash implements Store.
 func (s *logStore) Stash(head, body []byte) error {
-	s.WillKeep(StashQID, true)
+	s.SetClass(StashQID, High)
 	put, err := s.spillWithSpace(nil, true, head, body)
 	if err != nil {
 		return err
@@ -38,12 +29,12 @@ func (s *logStore) Stash(head, body []byte) error {
 	return nil
 }
 
-// Unstash implements Stasher.
+// Unstash implements Store.
 func (s *logStore) Unstash(fn func(Rec, error)) {
 	v, freed := s.vol, int64(0)
 	seqs := v.seqs(StashQID)
 	if len(seqs) > 0 { // the caller may need the space that the start has allocated for them
-		s.WillKeep(StashQID, false)
+		s.SetClass(StashQID, Normal)
 		s.allocateKept()
 	}
 	for _, seq := range seqs {

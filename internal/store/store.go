@@ -109,6 +109,22 @@ type Store interface {
 	Range(table Table, from, to []byte, fn func(k, v []byte) error) error
 	// Checkpoint makes the log short. A no-op where there is none.
 	Checkpoint(ctx context.Context) error
+
+	Spiller
+	// spillFor is Spill with the disk space of a unit of work's class. t may be nil.
+	spillFor(t *Tx, value []byte) (*Spilled, error)
+	// SetClass says whether Close is expected to keep the nonpersistent messages of a queue.
+	SetClass(q QID, class Class)
+	// CanKeep returns ErrFull if the disk lacks space for the messages of the High queues.
+	CanKeep() error
+	// Unsaved reports whether there are such messages, and Close has not finished saving them.
+	Unsaved() bool
+	// Stash takes a record of nonpersistent retained publications across a clean stop, as a message of the High queue StashQID.
+	// It must not run concurrently.
+	Stash(head, body []byte) error
+	// Unstash removes those records one by one. It passes each to fn, which owns its slices, or else the reason why it cannot be read.
+	Unstash(fn func(Rec, error))
+
 	// Close ends the store. Quiesce and Immediate keep the nonpersistent messages of the queues for which keep
 	// says true (NPMCLASS(HIGH) as it is now); Preempt asks nobody and keeps none.
 	Close(m StopMode, keep func(QID) bool) error

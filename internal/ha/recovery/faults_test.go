@@ -99,7 +99,7 @@ func TestLoadThatDoesNotFitTakesASmallerCopy(t *testing.T) {
 func TestSwitchNeedsSpaceForSavedMessages(t *testing.T) {
 	east, west, disk := startPair(t)
 	disk.SetRoom(8e6)
-	east.store.(interface{ WillKeep(store.QID, bool) }).WillKeep(1, true)
+	east.store.SetClass(1, store.High)
 	east.fill(80, false)
 	east.await(func(Status) bool { return east.conn.Load().latest.Load().Room < 9e6 })
 	for _, s := range []*site{east, west} {
@@ -217,7 +217,7 @@ func TestResumeInsideAStagedBatchAppliesEachChangeOnce(t *testing.T) {
 	// replay returns the number of changes after a record, and the first record that has an unfinished batch, with the changes up to it.
 	replay := func(r record, last uint64) (changes int, inside record, before int) {
 		p, tx := r.Position, &store.Tx{}
-		f := follower{store.RemoteBatches{Spiller: store.SpillerOf(east.store)}, p.Resume, p.Resume, p.Index}
+		f := follower{store.RemoteBatches{Spiller: east.store}, p.Resume, p.Resume, p.Index}
 		for f.last < last {
 			e, err := east.lead.Log.Entry(f.last + 1)
 			must(t, err, f.add(sentEntry{LogEntry: e}.frame().payload, tx, &r))

@@ -29,7 +29,7 @@ func (f *follower) discard() { f.batches.Discard() }
 
 func (l *Link) follow(c *connection) error {
 	from, _ := c.first.State.Stream(l.stored.State)
-	l.follower = &follower{store.RemoteBatches{Spiller: store.SpillerOf(l.lead.Store)}, from.Resume, from.Resume, from.Index}
+	l.follower = &follower{store.RemoteBatches{Spiller: l.lead.Store}, from.Resume, from.Resume, from.Index}
 	request := l.report(c)
 	request.CopyUpTo, request.Damaged = l.copyUpTo, l.damaged
 	request.Records = l.hasNoData()

@@ -15,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// A clean stop can save the nonpersistent publications. They go to a store.Stasher in batches, so the stop needs memory for only one.
+// A clean stop can save the nonpersistent publications. They go to Store.Stash in batches, so the stop needs memory for only one.
 // docs/format/state.md describes a batch.
 
 const (
@@ -44,7 +44,7 @@ func (s *Store) Nonpersistent() (n int) {
 
 // Save stashes the nonpersistent publications, after the last put. It frees their spilled bodies, so they must not be read afterwards.
 // After an error, the stash has some of them.
-func (s *Store) Save(to store.Stasher) error {
+func (s *Store) Save(to store.Store) error {
 	s.locked(func() { s.save.begun = true })
 	s.Await(s.Last())
 	all, err := pubsub.ParseFilter("#", pubsub.SchemeTopic)
@@ -160,7 +160,7 @@ func decodeBatch(batch store.Rec) (saved []Change, err error) {
 
 // Restore follows Load, and takes back the publications that Save has stashed. spill may move the body of each to the disk.
 // The error says that some are lost. The others have been restored.
-func (s *Store) Restore(from store.Stasher, now time.Time, spill func(*Change) error) error {
+func (s *Store) Restore(from store.Store, now time.Time, spill func(*Change) error) error {
 	var lost error
 	var replaced store.Tx
 	from.Unstash(func(batch store.Rec, err error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/spool"
 )
 
@@ -20,7 +19,7 @@ type jsonList struct {
 
 // newJSONList begins an object whose first member is the array with the given name. The caller must call free.
 func (s *Server) newJSONList(name string) *jsonList {
-	l := &jsonList{text: spool.New(store.SpillerOf(s.opt.Store))}
+	l := &jsonList{text: spool.New(s.opt.Store)}
 	fmt.Fprintf(l.text, "{%q:[", name)
 	return l
 }
