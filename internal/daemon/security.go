@@ -123,8 +123,8 @@ func (s *security) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (s *security) loadKeys() (warnings []string, err error) {
-	warnings = s.loadLoginIssuers()
 	advice, err := s.loadInto(s.keys)
+	warnings = s.loadLoginIssuers()
 	if advice != "" && err != nil {
 		return warnings, err
 	}
@@ -146,7 +146,8 @@ func (s *security) loadLoginIssuers() (warnings []string) {
 	if s.cfg.ClientCAFile == "" {
 		return nil
 	}
-	if err := s.keys.LoadLoginIssuers(config.RelativeTo(s.dir, s.cfg.ClientCAFile)); err != nil {
+	place, _ := s.qm.KeyRepository()
+	if err := s.keys.LoadLoginIssuers(config.RelativeTo(s.dir, s.cfg.ClientCAFile), place); err != nil {
 		return []string{fmt.Sprintf("no certificate can log in over HTTPS: ClientCAFile in qm.ini: %v; correct it, and run %s",
 			err, refreshKeys)}
 	}

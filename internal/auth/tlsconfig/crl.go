@@ -57,7 +57,7 @@ func (k *Keys) readCRLs(r *keyring, keyDir string) error {
 		}
 		for _, e := range list {
 			name := filepath.Join(dir, e.Name())
-			if err := k.readCRLFile(r, name); err != nil {
+			if err := k.readCRLFile(r, name, strings.ToLower(filepath.Ext(name))); err != nil {
 				return fmt.Errorf("revocation list %s: %w", name, err)
 			}
 		}
@@ -65,8 +65,7 @@ func (k *Keys) readCRLs(r *keyring, keyDir string) error {
 	return nil
 }
 
-func (k *Keys) readCRLFile(r *keyring, name string) error {
-	ext := strings.ToLower(filepath.Ext(name))
+func (k *Keys) readCRLFile(r *keyring, name, ext string) error {
 	derType, ok := map[string]string{".crl": crlBlock, ".pem": "UNKNOWN"}[ext]
 	if !ok {
 		return nil

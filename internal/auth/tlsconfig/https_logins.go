@@ -4,22 +4,33 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 )
 
 // A certificate's common name logs a user in over HTTPS, so its issuer can name any user. The key repository trusts issuers for
 // channels and directories, which does not give them that right.
 
-// LoadLoginIssuers reads the certificates whose holders may name the users of HTTPS. After an error, there are none.
-func (k *Keys) LoadLoginIssuers(file string) error {
+// LoadLoginIssuers reads the certificates whose holders may name the users of HTTPS, and the revocation lists in their file.
+// After an error, there are none. It follows Load(place), which keeps no lists from a directory without usable certificates.
+func (k *Keys) LoadLoginIssuers(file, place string) error {
 	r := newKeyring()
 	err := r.trustFile(file)
-	k.loginIssuers.Store(&r.trusted)
+	if err == nil {
+		err = k.readCRLFile(r, file, ".pem")
+	}
+	if err == nil && !k.Trusts() && place != "" {
+		err = k.readCRLs(r, k.directoryOf(place))
+	}
+	if err != nil {
+		r = nil
+	}
+	k.loginIssuers.Store(r)
 	return err
 }
 
 func (k *Keys) issuersOfLogins() []*x509.Certificate {
 	if issuers := k.loginIssuers.Load(); issuers != nil {
-		return *issuers
+		return issuers.trusted
 	}
 	return nil
 }
@@ -35,8 +46,11 @@ func (k *Keys) httpsRing(withChannelTrust bool) *keyring {
 	} else {
 		ring.trust = x509.NewCertPool()
 	}
-	for _, issuer := range k.issuersOfLogins() {
-		ring.trust.AddCert(issuer)
+	if issuers := k.loginIssuers.Load(); issuers != nil {
+		ring.crls = slices.Concat(ring.crls, issuers.crls)
+		for _, issuer := range issuers.trusted {
+			ring.trust.AddCert(issuer)
+		}
 	}
 	return &ring
 }

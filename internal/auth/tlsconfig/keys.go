@@ -62,7 +62,7 @@ type Keys struct {
 	Home         string // keys below it must be readable by their owner alone
 	PasswordFile string // file with the password of a PKCS#12 file, "" for none
 	ring         atomic.Pointer[keyring]
-	loginIssuers atomic.Pointer[[]*x509.Certificate] // see LoadLoginIssuers
+	loginIssuers atomic.Pointer[keyring] // see LoadLoginIssuers
 	generated    atomic.Pointer[x509.Certificate]
 	advice       atomic.Pointer[string] // see TrustAdvice
 	// Fallback is read when the place of the queue manager's keys is empty (in a container).
