@@ -17,6 +17,8 @@ type Identity struct {
 	Unproven bool // the name is an administrator's, by the client's word alone: it gives nothing
 
 	GroupsUnknown bool // the directory has yet to supply Groups
+
+	NoMCAUser bool // a message channel whose user neither MCAUSER nor a CHLAUTH record chose; see package partnermark
 }
 
 // System is the queue manager itself.

@@ -115,7 +115,7 @@ type Manager struct {
 	rt     runtime         // identifiers and the expiry scanner
 	access *access.Control // who may do what
 	disk   diskState
-	initQs sync.Map // names that are, or were, the INITQ of a triggering queue
+	initQs sync.Map // names that are, or were, the INITQ of a local queue
 	look   topicLook
 	merged mergedCopies
 	xa     xaState // two-phase units of work

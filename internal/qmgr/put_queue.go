@@ -16,6 +16,10 @@ func (p *putting) admitToQueue() (rc mqi.RC) {
 	if p.warn, rc = c.fillHead(p.head, to, p.md, p.pmo, now); rc != 0 {
 		return rc
 	}
+	if c.who.NoMCAUser && to.target().isInitiationQueue() {
+		p.cause = ErrInitiationQueue
+		return to.target().refuseInitiation(c.opt.Channel)
+	}
 	md := &p.head.MD
 	if p.body, rc = mdcheck.TakeExtension(md, p.body); rc == 0 {
 		rc = mdcheck.Version2(md, len(p.body), to.res.remote)

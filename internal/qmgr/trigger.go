@@ -263,9 +263,9 @@ func (m *Manager) queueChanged(q *Queue, old, now *Def) {
 	}
 }
 
-// noteInitQ remembers that a queue's trigger messages go to its INITQ.
+// noteInitQ remembers a queue's INITQ, even while triggering is off.
 func (m *Manager) noteInitQ(cfg *queueCfg) {
-	if cfg.watch.trigger != mqi.MQTT_NONE && cfg.watch.initq != "" {
+	if cfg.watch.initq != "" {
 		m.initQs.Store(cfg.watch.initq, struct{}{})
 	}
 }

@@ -46,7 +46,8 @@ type Server struct {
 }
 
 // Extension serves a request for the user in its message, and checks that user's authority. If it returns an error, the command
-// server replies with that. Otherwise the reply is the extension's task.
+// server replies with that. Otherwise the reply is the extension's task. It must change nothing, because it also serves
+// partners without an identity.
 type Extension func(ctx context.Context, id auth.Identity, md mqi.MD, command *mqi.CFMsg) error
 
 // NewServer makes a command server that connects as user, the queue manager's own.

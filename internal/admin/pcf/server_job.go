@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -112,12 +113,32 @@ func (j *job) execute(q *Request) *attr.Reply {
 			Msg("command refused: too many others are waiting for the directory")
 		return admincmd.Failed(mqi.MQRC_SECURITY_ERROR, admincmd.MsgUnexpected, "the directory is unavailable")
 	}
+	if channel, marked := partnermark.Channel(j.md); marked && !changesNothing(q.Command) {
+		return j.refuseChange(q.Command, channel)
+	}
 	id := j.s.identity(j.ctx, j.md)
 	if q.Command.Verb == "RESET" && q.Command.Object == "QSTATS" && !q.escape {
 		return executor.For(j.s.m).ResetQStats(j.ctx, q.Command, id)
 	}
 	by := changelog.Actor{Origin: "PCF", Application: strings.TrimSpace(j.md.PutApplName)}
 	return executor.For(j.s.m).Execute(changelog.WithActor(j.ctx, by), q.Command, id)
+}
+
+func changesNothing(c *attr.Command) bool { return c.Verb == "DISPLAY" || c.Verb == "PING" }
+
+// refuseChange answers a command from a partner without an identity.
+func (j *job) refuseChange(c *attr.Command, channel string) *attr.Reply {
+	user := j.md.UserIdentifier
+	why := fmt.Sprintf("%s %s is refused: %s", c.Verb, c.Object, partnermark.Explain(channel))
+	j.s.log.Warn().Str(obs.FieldAMQ, "AMQ9796W").Str("user", user).Str("channel", channel).Msg(why)
+	event := mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CMD_NOT_AUTHORIZED, User: user}
+	if c.Spec != nil {
+		event.Command = c.Spec.PCFNum
+	}
+	j.s.m.RaiseEvent(event)
+	reply := admincmd.Failed(mqi.MQRC_NOT_AUTHORIZED, admincmd.MsgNotAuthorized, user)
+	reply.Msgs = append(reply.Msgs, attr.Message{ID: "AMQ8985E", Inserts: []string{why}})
+	return reply
 }
 
 // refuse answers a message that is no command. One that asks for no reply is kept on the dead-letter queue, so that its

@@ -48,7 +48,8 @@ func (ctl *Control) AdmitPartner(ctx context.Context, a PartnerAttempt) (auth.Id
 	return ctl.ChannelIdentity(ctx, a.Channel, a.MCAUser)
 }
 
-// ChannelIdentity returns the identity of a message channel with that MCAUSER. Blank is the queue manager's own user.
+// ChannelIdentity returns the identity of a message channel with that MCAUSER. Blank is the queue manager's own user,
+// with the limits of NoMCAUser.
 // It fails if the directory cannot supply the user's groups.
 func (ctl *Control) ChannelIdentity(ctx context.Context, channel, mcaUser string) (auth.Identity, error) {
 	if err := ctl.opt.Settings.refusal(channel); err != nil {
@@ -62,6 +63,6 @@ func (ctl *Control) ChannelIdentity(ctx context.Context, channel, mcaUser string
 		}
 		id = auth.Identity{User: mcaUser, UID: -1, Groups: account.Groups, Admin: account.Admin}
 	}
-	id.Origin = "channel " + channel
+	id.Origin, id.NoMCAUser = "channel "+channel, mcaUser == ""
 	return id, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -36,6 +37,9 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 	if isReturnedInquiry(m, r.e.qm.Name()) {
 		return r.deadLetter(ctx, m, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, fast) // its report option discards it
 	}
+	if r.user.NoMCAUser {
+		m.Body = partnermark.Apply(&m.MD, m.Body, r.name)
+	}
 	for retries := 0; ; {
 		lastAttempt := fast && r.ending()
 		if lastAttempt { // a dead letter would need as much memory
@@ -47,6 +51,9 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		if why == 0 {
 			r.blockages.Accepted(to)
 			return nil
+		}
+		if errors.Is(err, qmgr.ErrInitiationQueue) { // whatever its format, the dead letter must not be retried there
+			partnermark.Set(&m.MD, r.name)
 		}
 		failed := r.conn.FailedPut(to, why, len(m.Body))
 		uncommitted := t != nil && t.uncommitted || failed.Uncommitted > 0 && r.open.Messages > 0

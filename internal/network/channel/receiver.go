@@ -35,7 +35,11 @@ func (r *receiver) run(ctx context.Context) error {
 		return err
 	}
 	if r.user.Admin && !r.agent.ch.warned.Swap(true) {
-		r.e.logf(r.endpoint, "AMQ9799W", "puts messages with full authority. Restrict it with MCAUSER or a CHLAUTH rule")
+		authority := "puts messages with full authority, so its partner can administer this queue manager"
+		if r.user.NoMCAUser {
+			authority = "has no MCAUSER, so its partner can display everything, and put to any queue but an initiation queue"
+		}
+		r.e.logf(r.endpoint, "AMQ9799W", "%s. Restrict it with MCAUSER or a CHLAUTH rule", authority)
 	}
 	r.started()
 	err := r.receiveBatches(ctx)

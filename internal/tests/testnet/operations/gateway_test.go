@@ -16,6 +16,7 @@ func TestGatewayRepliesEqualDirectOnes(t *testing.T) {
 	a, b := testnet.Start(t, "A", testnet.Options{}), testnet.Start(t, "B", testnet.Options{})
 	testnet.Channel(a, b, "")
 	testnet.Channel(b, a, "")
+	b.MQSC("ALTER CHANNEL(A.B) CHLTYPE(RCVR) MCAUSER('mqm')")
 	post := func(via *testnet.Node, gateway, body string, status int) (reply any) {
 		t.Helper()
 		request, _ := http.NewRequest(http.MethodPost, "http://qm/ibmmq/rest/v2/admin/action/qmgr/B/mqsc", strings.NewReader(body))
