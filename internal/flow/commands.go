@@ -81,6 +81,11 @@ func (e *Engine) startCommand(r *executor.Request) *attr.Reply {
 	case "STOPPING":
 		return rejectf("flow %s is still stopping; wait, or use STOP FLOW MODE(FORCE)", o.Name)
 	}
+	refusal = e.rejectedWires.refuseStart(o.Name)
+	if refusal != nil {
+		return refusal
+	}
+	e.rejectedWires.forget(o.Name)
 	e.markFinished(o.Name)
 	warnings := e.clearStop(o.Name)
 	reply := findingsReply(e.startFlow(r.Context(), o.Def()))

@@ -27,6 +27,7 @@ func TestDefinitions(t *testing.T) {
 			r.rejects(command, reason)
 		}
 		r.mqsc("DELETE FNODE(C) FLOW(FO); DELETE FWIRE(FO) FROM(CTL) TO(B); ALTER FNODE(AR) FLOW(FO) FOLDER(Z)")
+		r.rejects("START FLOW(FO)", "the wire from CTL to AGG was rejected")
 		r.rejects("START FLOW(FO)", "no wire leads from an input to B, BQ, CQ")
 		r.mqsc("DELETE FNODE(BQ) FLOW(FO); DELETE FNODE(CQ) FLOW(FO); START FLOW(FO)")
 		r.start()

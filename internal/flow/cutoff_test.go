@@ -118,3 +118,31 @@ func TestStrandedMessageWaitsWithoutBecomingPoison(t *testing.T) {
 		})
 	}
 }
+
+func TestMistypedWireAfterAFilterFailsTheNextStart(t *testing.T) {
+	t.Parallel()
+	script := flowScript("F", "IN MQINPUT QNAME(F.IN); N FILTER MODULE(YES); OUT MQOUTPUT QNAME(O.OUT); IN > N; N.FALSE > OUT")
+	const start, mistyped = "START FLOW(F)\n", "DEFINE FWIRE(F) FROM(N) FTERM(TRUE) TO(OTU)\n"
+	define := func(r *rig) {
+		pathModules(r)
+		r.put("F.IN", "kept")
+		r.mqsc(strings.TrimSuffix(script, start))
+		r.rejects(mistyped, "OTU is not in flow F")
+	}
+	scenario(t, "left as it is", func(r *rig) {
+		define(r)
+		r.rejects(start, "the wire from N to OTU was rejected")
+		r.restart()
+		r.want("F.IN", "kept")
+	})
+	scenario(t, "corrected", func(r *rig) {
+		define(r)
+		r.mqsc(strings.Replace(mistyped, "OTU", "OUT", 1) + start)
+		r.want("O.OUT", "kept")
+	})
+	scenario(t, "not wanted", func(r *rig) {
+		define(r)
+		r.rejects(start, "repeat START FLOW")
+		r.mqsc(start+"DISPLAY FLSTATUS(F)", "STATUS(RUNNING)")
+	})
+}

@@ -47,6 +47,9 @@ func (e *Engine) edit(r *executor.Request) *attr.Reply {
 	if refusal := ed.plan(); refusal != nil {
 		return ignoreMissing(r, refusal, ed.title)
 	}
+	if ed.key.Class == graph.ClassFlow && ed.cmd.Verb != "ALTER" {
+		e.rejectedWires.forget(ed.owner)
+	}
 	e.forget(ed.owner)
 	e.lastWires = ed.wires
 	return ed.submit()
@@ -224,6 +227,7 @@ func (ed *editor) apply(d *objdef.Def) *attr.Reply {
 func (ed *editor) placeWire(d *objdef.Def) *attr.Reply {
 	for _, name := range []string{d.Get("FROM"), d.Get("TO")} {
 		if ed.definition(graph.ClassNode, graph.Key(ed.owner, name)) == nil {
+			ed.rejectedWires.add(ed.owner, graph.WireOf(d))
 			return rejectf("wire from %s to %s: node %s is not in flow %s", d.Get("FROM"), d.Get("TO"), name, ed.owner)
 		}
 	}
@@ -236,6 +240,7 @@ func (ed *editor) placeWire(d *objdef.Def) *attr.Reply {
 	if ed.definition(graph.ClassWire, d.Name) == nil {
 		ed.wires.count++
 	}
+	ed.rejectedWires.correct(ed.owner, graph.WireOf(d))
 	ed.wires.lastOrder++
 	d.Set("DEFORDER", itoa(ed.wires.lastOrder))
 	return nil

@@ -64,11 +64,12 @@ type Engine struct {
 	compiler *esql.Compiler // shared with scratch copies
 
 	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
-	admin        invariants.Turn
-	startupEdits map[string]bool       // the flows that start-up scripts have defined; nil after Autostart
-	singleEdits  map[string]bool       // the flows that single commands have defined since the queue manager started
-	lastGeneric  weak.Pointer[library] // saves sorting all ESQL objects for each flow with ESQL(*)
-	lastWires    wireCount
+	admin         invariants.Turn
+	startupEdits  map[string]bool       // the flows that start-up scripts have defined; nil after Autostart
+	singleEdits   map[string]bool       // the flows that single commands have defined since the queue manager started
+	lastGeneric   weak.Pointer[library] // saves sorting all ESQL objects for each flow with ESQL(*)
+	lastWires     wireCount
+	rejectedWires rejectedWires
 
 	running    context.Context // ends when Stop is called
 	end        context.CancelFunc

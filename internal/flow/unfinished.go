@@ -107,6 +107,9 @@ func (e *Engine) markFinished(flow string) {
 	if e.storedFlowMissesWire(flow) {
 		entry.Value = mark{}.encode()
 	}
+	if e.rejectedWires.has(flow) {
+		entry.Value = mark{inScript: true}.encode()
+	}
 	if _, found := e.markOf(flow); !found && entry.Value == nil || !e.qm.Serving() {
 		return
 	}
@@ -126,7 +129,8 @@ func (e *Engine) finishSingleEdits() {
 			continue
 		}
 		g := e.newFlow(d).graph
-		if e.missesWire(g) {
+		m.inScript = e.rejectedWires.has(name)
+		if m.inScript || e.missesWire(g) {
 			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name), Value: m.encode()})
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 // queue is nearly full. Its DESCR names the client.
 func sessionProblems(q *qmgr.QueueMetrics) (list []problem) {
 	cause := func() string {
-		why := "is not connected; PURGE CHANNEL ends its session"
+		why := "is not connected; if it will not return, PURGE CHANNEL discards its session and its messages"
 		if q.In > 0 {
 			why = "reads too slowly"
 		}
