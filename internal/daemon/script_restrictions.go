@@ -58,6 +58,9 @@ func lacksRestriction(src *mqsc.Source, r *attr.Reply, qm string, exists func(ob
 		return true
 	case "DELETE CHANNEL", "STOP CHANNEL":
 		return exists(objdef.ClassChannel, c.Name)
+	case "ALTER CHANNEL": // hardening scripts name supplied channels that may not exist; any other missing name may be mistyped
+		isAbsentSystemChannel := strings.HasPrefix(c.Name, "SYSTEM.") && !exists(objdef.ClassChannel, c.Name)
+		return !isAbsentSystemChannel && setsRestriction(c)
 	case "DEFINE CHANNEL", "DEFINE LISTENER": // one that is missing admits nobody
 		return exists(objdef.ClassOf(c.Kind), c.Name) && setsRestriction(c)
 	}

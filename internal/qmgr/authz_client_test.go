@@ -41,7 +41,7 @@ func TestFailDelay(t *testing.T) {
 		}
 		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 		s := r.log.take()
-		for _, w := range []string{"AMQ5540E", `"user":"app"`, `"address":"10.1.2.3:4000"`, `"channel":"APP.CH"`,
+		for _, w := range []string{"AMQ5540E", `"user":"(unknown name)"`, `"address":"10.1.2.3:4000"`, `"channel":"APP.CH"`,
 			"AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) CHCKCLNT(REQDADM)"} {
 			if !strings.Contains(s, w) {
 				t.Errorf("no %s in %s", w, s)
