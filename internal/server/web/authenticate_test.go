@@ -262,18 +262,18 @@ func TestClientCertificateNamesTheUser(t *testing.T) {
 	root := selfSigned(t, filepath.Join(h.keyDir, "trust", "0"), "root")
 	app := selfSigned(t, filepath.Join(h.keyDir, "trust", "1"), "app")
 	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
-	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt")))
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt"), h.keyDir))
 	use(root) // trusted, but not in the password file
 	h.want(401, "", "GET", loginPath, "")
 	use(app)
 	h.want(401, "", "GET", loginPath, "")
-	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "1", "tls.crt")))
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "1", "tls.crt"), h.keyDir))
 	resp, text := h.want(200, "", "GET", loginPath, "")
 	if name := resp.TLS.PeerCertificates[0].Subject.CommonName; name != "QM1" || !strings.Contains(text, `"name":"app"`) {
 		t.Errorf("server %s: %s", name, text)
 	}
 	check(t, os.RemoveAll(filepath.Join(h.keyDir, "trust", "1")))
-	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt")))
+	check(t, h.keys.LoadLoginIssuers(filepath.Join(h.keyDir, "trust", "0", "tls.crt"), h.keyDir))
 	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
 	h.want(401, "", "GET", loginPath, "")
 }
