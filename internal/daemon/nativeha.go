@@ -101,7 +101,12 @@ func (r *replication) awaitDispensable() error {
 	watcher.Go(func() {
 		defer cancel()
 		var limit <-chan time.Time
+		signals := 1 // the first one begins the stop
 		for s, changed := r.life.Watch(); s.Mode != store.Preempt; s, changed = r.life.Watch() {
+			if s.Signals > signals && r.store == nil {
+				signals = s.Signals
+				r.log.Info().Msgf("signal %d received: %s", signals, signalAdvice(signals, s.Mode))
+			}
 			if limit == nil && s.Terminated && r.cfg.GracePeriod > 0 {
 				limit = r.clk.After(r.cfg.GracePeriod)
 			}

@@ -37,9 +37,9 @@ func (n *Node) announceStop() {
 // has not begun to stop within lastReplicaWait. It returns at once on an instance that has been active.
 func (n *Node) AwaitDispensable(ctx context.Context) {
 	began, needed := n.now(), false
+	var active string
+	var acknowledged, activeStops bool
 	for {
-		var acknowledged, activeStops bool
-		var active string
 		limit := ackWait // for a loop that waits for the disk
 		if needed {
 			limit = stallLimit
@@ -48,7 +48,9 @@ func (n *Node) AwaitDispensable(ctx context.Context) {
 		running := n.call(asking, func() error {
 			n.announceStop()
 			acknowledged = n.active.term != 0 || n.peersKnowOfStop()
-			active, activeStops = n.dependentActive()
+			if !n.net.isLate(active) { // a busy active instance still needs this replica
+				active, activeStops = n.dependentActive()
+			}
 			return nil
 		})
 		cancel()
@@ -59,7 +61,7 @@ func (n *Node) AwaitDispensable(ctx context.Context) {
 		if active != "" && !needed {
 			needed = true
 			n.log.Info().Msgf("the active instance %s needs this replica to save its NPMCLASS(HIGH) messages: waiting up to %v for it to "+
-				"begin its stop, and then until it has ended", active, lastReplicaWait)
+				"begin its stop, and then until it has ended; endmqm -p ends the wait", active, lastReplicaWait)
 		}
 		if !clock.Sleep(ctx, n.clk, stopPoll) {
 			return
@@ -108,7 +110,7 @@ func (n *Node) dependentActive() (name string, stopping bool) {
 		r, heard := n.net.reportOf(active)
 		upholdsQuorum := func(third string) bool {
 			own, _ := n.net.reportOf(third)
-			return third != active && n.stays(third) && r.Replicas[third].Connected && !own.Full
+			return third != active && n.stays(third) && r.Replicas[third].Connected && !own.Full && own.Room > 0
 		}
 		if heard && r.Active && !n.isForeign(r) && !slices.ContainsFunc(n.net.names, upholdsQuorum) {
 			return active, r.isStopping(active)

@@ -110,6 +110,26 @@ func TestLastReplicaWaitsForALongStopOfTheActiveInstance(t *testing.T) {
 	})
 }
 
+func TestLastReplicaWaitsThroughALateReport(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		active := g.awaitQuorum().in
+		replicas := g.others(active)
+		replicas[0].stopCleanly(0)
+		node, took := active.node.Load(), make(chan time.Duration, 1)
+		go func() { took <- replicas[1].stopCleanly(0) }()
+		time.Sleep(time.Second)
+		g.isolate(active, true, false)
+		time.Sleep(active.config.HeartbeatTimeout * 5 / 4)
+		if len(took) != 0 && node.Err() == nil {
+			t.Error("the last replica left while a report of the active instance was late")
+		}
+		g.net.heal()
+		<-took
+	})
+}
+
 // The instance that goes on running must not restore the messages with a quorum that is about to end.
 func TestStopOfTwoInstancesLeavesTheMessagesSaved(t *testing.T) {
 	t.Parallel()

@@ -143,6 +143,19 @@ func (t *transport) reportOf(name string) (r report, heard bool) {
 	return p.report, p.source != nil && now.Sub(p.report.at) < timeout
 }
 
+// isLate reports whether a peer's report is overdue on a connection that is still open. That lasts for silence() at most.
+func (t *transport) isLate(name string) bool {
+	p := t.peers[name]
+	if p == nil {
+		return false
+	}
+	_, timeout := t.cfg.heartbeat()
+	now := t.clk.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.source != nil && now.Sub(p.report.at) >= timeout
+}
+
 func (t *transport) memories() map[string]memory {
 	all := map[string]memory{}
 	for name, p := range t.peers {
