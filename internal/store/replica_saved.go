@@ -224,8 +224,9 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 		return true
 	}
 	_, withoutMemory := saved.toRestore(0)
-	if saved.size > 0 && least == 0 && forPuts(own) == 0 { // it could not save them again, and soon has to step down
-		return slices.ContainsFunc(candidates, func(report SpaceReport) bool { return forPuts(report.Measurement) >= withoutMemory })
+	if saved.size > 0 && least == 0 && forPuts(own) < withoutMemory { // it could not save them again, and soon has to step down
+		enough := forPuts(own) + withoutMemory // with this margin, two nearly full instances do not yield to each other
+		return slices.ContainsFunc(candidates, func(report SpaceReport) bool { return forPuts(report.Measurement) >= enough })
 	}
 	// The messages probably fit here. Any replica may win the election, so each must be sure to keep them, whatever its memory limit.
 	mayDiscard := func(report SpaceReport) bool { return unpromised(report.Measurement) < withoutMemory }
