@@ -1,5 +1,5 @@
 # The image of docs/containers.md. "make dist" builds an equivalent one without a container engine.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 ARG VERSION

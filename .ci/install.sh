@@ -49,14 +49,17 @@ provide_shell() { # for the guides and the scripts of e2e
   need python3 python3
 }
 provide_java() {
-  need javac default-jdk-headless
+  if ! javac --release 25 --version >/dev/null 2>&1; then
+    echo "ci: install a JDK for Java 25 or later" >&2
+    exit 1
+  fi
   need mvn maven
 }
 provide_node() {
   need node nodejs
   need npm npm
-  if ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'; then
-    echo "ci: install Node.js 20 or later; this is $(node --version)" >&2
+  if ! node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)'; then
+    echo "ci: install Node.js 26 or later; this is $(node --version)" >&2
     exit 1
   fi
 }

@@ -21,7 +21,7 @@ libmqm-agent:
 # nodelete: the fork handlers and callback threads outlive dlclose. now: no symbol is resolved between clone and exec.
 $(MQM_TARGETS): library-%: libmqm-headers
 	@mkdir -p '$(MQM_DIR)/lib64'
-	$(CC) -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -fPIC -fstack-protector-strong $(CFLAGS) -I'$(MQM_DIR)/inc' \
+	$(CC) -std=c23 -D_GNU_SOURCE -Wall -Wextra -Werror -fPIC -fstack-protector-strong $(CFLAGS) -I'$(MQM_DIR)/inc' \
 	  $(if $(filter libmqic%,$*),-DCLIENT_ONLY) $(if $(filter %cb,$*),-DCOBOL) -shared -pthread -o '$(MQM_DIR)/lib64/$*.new' \
 	  -Wl,-soname,$*.so,-z,nodelete,-z,now,-z,relro,--version-script,libmqm/src/exports.map libmqm/src/*.c -ldl
 	@mv '$(MQM_DIR)/lib64/$*.new' '$(MQM_DIR)/lib64/$*.so'

@@ -18,7 +18,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26' # go.mod names the first patch release, which lacks the security fixes
+          go-version: '1.27' # go.mod names the first patch release, which lacks the security fixes
           check-latest: true
       - name: Check that the tag is the version
         run: grep -Fx "var Version = \"${GITHUB_REF_NAME#v}\"" internal/version/version.go

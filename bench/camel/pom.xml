@@ -11,7 +11,7 @@
   </parent>
   <artifactId>bench-camel</artifactId>
   <properties>
-    <camel.version>4.18.0</camel.version>
+    <camel.version>4.22.3</camel.version>
   </properties>
   <dependencies>
     <dependency>
@@ -42,12 +42,12 @@
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>7.0.2</version>
+      <version>7.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>2.0.17</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>

@@ -18,7 +18,7 @@ cached() {
 
 # have_python sets $python to an interpreter that can create virtual environments.
 have_python() {
-  for python in /usr/bin/python3 python3; do
+  for python in python3 /usr/bin/python3; do
     "$python" -c 'import ensurepip, venv' 2>/dev/null && return
   done
   return 1

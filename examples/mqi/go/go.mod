@@ -1,5 +1,5 @@
 module hello
 
-go 1.21
+go 1.27.0
 
 require github.com/ibm-messaging/mq-golang/v5 v5.6.0

@@ -13,6 +13,9 @@
   <groupId>org.example</groupId>
   <artifactId>orders</artifactId>
   <version>0</version>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>com.ibm.mq</groupId>
