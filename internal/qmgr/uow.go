@@ -248,8 +248,13 @@ func (c *Conn) Mark() Mark {
 	if c.work == nil {
 		return Mark{}
 	}
-	at := c.work.mark()
-	at.ops = c.work.tx.Len()
+	return c.work.end()
+}
+
+// end returns the end of the unit as it is now.
+func (u *uow) end() Mark {
+	at := u.mark()
+	at.ops = u.tx.Len()
 	return at
 }
 

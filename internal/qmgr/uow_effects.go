@@ -43,6 +43,7 @@ type putRef struct {
 	cancelled bool         // the unit has got the message back
 	recovered bool         // a restart found it in prepared work
 	traced    *trace.Event // nil unless a trace was running or the message is sampled
+	behind    *subStart    // if not nil, the put stays hidden until that subscription has been created
 }
 
 type getRef struct {
@@ -206,6 +207,11 @@ func (u *uow) reveal(m *Manager) {
 	}
 	m.tracer.outcome(trace.Commit, u.gets, u.puts)
 	m.notifyObservers(u)
+	u.show(m, now)
+}
+
+// show is the part of reveal that changes the queues.
+func (u *uow) show(m *Manager, now time.Time) {
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
 	u.revealAll(m, u.batches(), now, &late)
 	if late.Len() > 0 {
@@ -250,7 +256,10 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 			b.q.discarded(why, 1)
 			continue
 		}
-		b.q.show(p.slot, now)
+		hidden := p.behind.hides(p)
+		if !hidden {
+			b.q.show(p.slot, now)
+		}
 	}
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]

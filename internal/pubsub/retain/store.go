@@ -323,6 +323,16 @@ func (s *Store) Await(upTo uint64) {
 	}
 }
 
+// AwaitTopic is Await for the changes of one topic.
+func (s *Store) AwaitTopic(topic string, upTo uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.pending[topic]) > 0 && Number(s.pending[topic][0].ref) <= upTo {
+		invariants.BlockingBut(&s.mu, "waiting for the commit of a retained publication")
+		s.applied.Wait()
+	}
+}
+
 func (s *Store) anyPending(upTo uint64) bool {
 	for _, list := range s.pending {
 		if Number(list[0].ref) <= upTo {
