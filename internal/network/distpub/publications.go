@@ -35,6 +35,7 @@ import (
 //     SUBSCOPE(QMGR) here.
 //  7. It is reported if it has also come by another route, or if this topic host may have chosen the wrong epoch for it. In the
 //     second case a persistent one is dead-lettered as well.
+//  8. If a retained publication had replaced it, its subscribers get that one again at the end of the batch.
 //
 // A replay is a retained publication that is sent again from where it is stored. Step 3 accepts it from any present neighbor, whatever
 // its epoch, and step 4 is skipped: in step 6 the core compares versions, and drops it if it is not news. A global clear is a replay
@@ -54,10 +55,37 @@ const (
 )
 
 func (e *Engine) publicationReader() *reader {
-	return &reader{queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
-		handle: e.receivePublication, orderKey: topicOf, awaitEndOfHold: e.awaitEndOfHold, failureID: msgPublicationFailed,
-		remedy: "Repair the subscriber's queue or the transmission queue, then retry the message with runmqdlq"}
+	u := &publicationWork{e: e}
+	u.reader = &reader{queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
+		handle: u.receive, finish: u.repeatRetained, ended: u.end, orderKey: topicOf, awaitEndOfHold: e.awaitEndOfHold,
+		failureID: msgPublicationFailed,
+		remedy:    "Repair the subscriber's queue or the transmission queue, then retry the message with runmqdlq"}
+	return u.reader
 }
+
+// publicationWork is what the publications of the reader's current unit of work leave to be done.
+type publicationWork struct {
+	e           *Engine
+	reader      *reader
+	repetitions qmgr.Repetitions
+	exhausted   bool // its only message has reached the backout threshold
+}
+
+// repeatRetained is step 8.
+func (u *publicationWork) repeatRetained(context.Context) error {
+	attempt := qmgr.Attempt{Blockages: &u.reader.blockages, Exhausted: u.exhausted, Repetitions: &u.repetitions}
+	result, err := u.reader.in.conn.RepeatRetained(attempt)
+	if err != nil {
+		return judged{err, result.Verdict, result.Refuser}
+	}
+	if result.DeadLettered != nil {
+		u.e.log.errorf(msgDeadLettered, qmgr.RetainedQueue, "a retained publication that was to follow a late copy is put on the "+
+			"dead-letter queue: %v", result.DeadLettered)
+	}
+	return nil
+}
+
+func (u *publicationWork) end(bool) { u.repetitions = qmgr.Repetitions{} }
 
 // topicOf returns the topic string of a publication, or "" if it is malformed.
 func topicOf(m *message) string {
@@ -73,13 +101,16 @@ func topicOf(m *message) string {
 type arrival struct {
 	delivery
 	e       *Engine
+	work    *publicationWork
 	content *qmgr.RemotePublication
 	routed  routing.Publication
 
 	delivered bool // step 6 has succeeded
 }
 
-func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
+func (u *publicationWork) receive(ctx context.Context, d delivery) error {
+	e := u.e
+	u.exhausted = d.exhausted
 	if d.Publication == nil {
 		return errWrongQueue
 	}
@@ -90,7 +121,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if err := e.checkHold(ctx, d.Message); err != nil { // step 1
 		return err
 	}
-	a := &arrival{delivery: d, e: e, content: content}
+	a := &arrival{delivery: d, e: e, work: u, content: content}
 	if d.Publication.Held && d.From == e.m.Name() {
 		return a.forwardHeld()
 	}
@@ -242,7 +273,7 @@ func (a *arrival) deliver() error {
 
 func (a *arrival) attempt() qmgr.Attempt {
 	copies := func(_ string, interested []pubsub.Peer) []pubsub.Forward { return a.e.copies(a.routed, interested) }
-	return qmgr.Attempt{Route: copies, Expiry: a.md.Expiry, Blockages: a.blockages, Exhausted: a.exhausted}
+	return qmgr.Attempt{Route: copies, Expiry: a.md.Expiry, Blockages: a.blockages, Exhausted: a.exhausted, Repetitions: &a.work.repetitions}
 }
 
 func (a *arrival) oweClear(string, []pubsub.Peer) []pubsub.Forward {

@@ -77,6 +77,7 @@ type reader struct {
 	unitSize       int // in a backlog, batches share a unit of work up to this number of messages; may be 0
 	handle         func(context.Context, delivery) error
 	finish         func(context.Context) error // completes a batch before its commit; may be nil
+	ended          func(committed bool)        // follows each unit of work; may be nil
 	giveUp         func()                      // called when a message is to be dead-lettered; may be nil
 	orderKey       func(*message) string       // if set, a failed message holds up only those with the same key
 	awaitEndOfHold func(context.Context)       // needed if handle can return errHeld
@@ -268,10 +269,16 @@ func (r *reader) deadLetterCopy(m *message, d doubt) error {
 // settle ends the unit of work of a batch. A backout counts only against a message that failed on its own.
 func (r *reader) settle(ctx context.Context, batch []*message, failure error) error {
 	defer r.memory.Release()
+	committed := false
+	if r.ended != nil {
+		defer func() { r.ended(committed) }()
+	}
 	switch {
 	case failure == nil:
 		r.singly = max(r.singly-1, 0)
-		return r.in.conn.Commit(ctx)
+		err := r.in.conn.Commit(ctx)
+		committed = err == nil
+		return err
 	case errors.Is(failure, errHeld) && (len(batch) == 1 || !errors.Is(failure, errNoRoom)): // a part of a batch may have room
 		return errors.Join(failure, r.in.conn.Backout(ctx))
 	case len(batch) > 1 || ctx.Err() != nil:

@@ -37,7 +37,7 @@ func (s *site) retainMany(n int, persistence int32) (texts []string) {
 }
 
 func TestOrderOfRetainedPublications(t *testing.T) {
-	inTree(t, "a late one is delivered but not retained", func(w *simulation, a, _, c *site) {
+	inTree(t, "a late one is delivered but not retained, and the current one follows it", func(w *simulation, a, _, c *site) {
 		c.subscribe("S", "N/#")
 		w.settle()
 		old := w.intercept("A", "B", func() { a.retain("N/1", "old", persistently) })
@@ -45,7 +45,7 @@ func TestOrderOfRetainedPublications(t *testing.T) {
 		w.settle()
 		w.deliver(old[0])
 		w.settle()
-		w.equal("subscriber", c.received(), "new", "old")
+		w.equal("subscriber", c.received(), "new", "old", "new")
 		w.allRetain("N/1", "new", "A", "B", "C")
 	})
 	inTree(t, "a late one does not return after another origin has published", func(w *simulation, a, b, c *site) {

@@ -78,6 +78,8 @@ type Outcome struct {
 	DeliveredUpTo uint64
 	// AfterReplay says that they had it in a replay, which omits those that take only new publications.
 	AfterReplay bool
+	// Replaced says that it is passed on although the publication that is retained here is known to follow it.
+	Replaced bool
 }
 
 // Receive compares an arrival with the topic's record, which may be nil.
@@ -110,6 +112,7 @@ func Receive(held *Record, in Arrival) Outcome {
 		out.DeliveredUpTo = AllSubscriptions
 	}
 	if !next.Supersedes(held) {
+		out.Replaced = out.Forward && !same && held.Body && held.follows(next.Mark)
 		return out
 	}
 	if next.Cleared || held.Cleared || next.replaces(&held.Version) { // otherwise it only fills the place of a removed body

@@ -1,0 +1,119 @@
+package qmgr
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+)
+
+// A retained publication from another queue manager can arrive after the one that has replaced it, as a retried dead letter does.
+// Subscribers are owed it all the same, and would take it for the current value. So they get the current one again, marked as retained.
+
+// Repetitions has the subscriptions whose last copy on a topic is a replaced publication. It belongs to one unit of work.
+// The zero value is empty.
+type Repetitions struct {
+	byTopic map[string]map[*pubsub.Sub]bool
+}
+
+// note follows the delivery of a received publication. r may be nil.
+func (r *Repetitions) note(p *publication, recipients []*pubsub.Sub) {
+	if r == nil || p.opts&mqi.MQPMO_RETAIN == 0 {
+		return
+	}
+	owed := r.byTopic[p.topic]
+	for _, s := range recipients {
+		switch {
+		case !p.arrival.replaced:
+			delete(owed, s)
+		case s.Level > retainedLevel, s.Owner.(*subState).newOnly: // they get no retained publications
+		case owed != nil:
+			owed[s] = true
+		default:
+			owed = map[*pubsub.Sub]bool{s: true}
+			if r.byTopic == nil {
+				r.byTopic = map[string]map[*pubsub.Sub]bool{}
+			}
+			r.byTopic[p.topic] = owed
+		}
+	}
+}
+
+// RepeatRetained adds a.Repetitions to the connection's unit of work, and empties them. If a queue refuses one, the unit is
+// retried as for a publication. Once a.Exhausted is set, the copy is dead-lettered instead, after the late copies.
+func (c *Conn) RepeatRetained(a Attempt) (Reception, error) {
+	const op = "publish"
+	result, byTopic := Reception{Verdict: mover.Retry}, a.Repetitions.byTopic
+	if len(byTopic) == 0 {
+		return result, nil
+	}
+	if err := c.begin(op, ""); err != nil {
+		return result, err
+	}
+	defer c.verb.Unlock()
+	defer c.noteWork()
+	*a.Repetitions = Repetitions{}
+	try := attempt{blockages: a.Blockages, exhausted: a.Exhausted}
+	copies := c.copier(c.begun(), lateCopy, nil)
+	copies.work, copies.attempt, copies.cannotFail = copies.u, &try, true
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		p := c.repetitionOf(topic)
+		if p == nil {
+			continue
+		}
+		for s := range byTopic[topic] {
+			if lateCopy.wants(p, s, p.now().UnixMilli()) != discard.None {
+				continue
+			}
+			if _, rc := copies.send(s, p); rc != 0 {
+				result.Refuser = try.refuser
+				if try.verdict == mover.Wait || a.Exhausted {
+					result.Verdict = mover.Wait
+				}
+				return result, mqi.E(op, topic, rc)
+			}
+		}
+	}
+	result.DeadLettered = try.deadLettered
+	return result, nil
+}
+
+// repetitionOf returns nil if the topic has no retained publication.
+func (c *Conn) repetitionOf(topic string) *publication {
+	head, body := c.retainedInWork(topic)
+	if head == nil {
+		return nil
+	}
+	p := newPublication(c.m, topic, head, body)
+	p.opts, p.owner, p.retained = mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN, c.num, true
+	p.setDeliveryRule(new(c.m.subs.tree.ResolveAll(topic)))
+	return p
+}
+
+// retainedInWork returns a topic's retained publication as the connection's unit of work sees it, or nil.
+func (c *Conn) retainedInWork(topic string) (*msghead.Head, []byte) {
+	for _, change := range slices.Backward(c.work.retained) {
+		if change.Topic != topic {
+			continue
+		}
+		if change.Head == nil {
+			return nil, nil
+		}
+		p := publicationOf(change)
+		return p.head, p.body
+	}
+	var stored retain.Message
+	err := c.m.subs.retain.ReadCurrent(&pubsub.RetainedAt{Topic: topic}, &stored)
+	if err != nil {
+		c.m.opt.Log.Error().Err(err).Str("topic", topic).Msg("retained publications not readable")
+	}
+	if err != nil || !stored.Found {
+		return nil, nil
+	}
+	return &stored.Head, stored.Body
+}
