@@ -87,9 +87,11 @@ func (p *process) consume(c *qmgr.Conn, queue string, waitMillis int32) {
 			continue
 		}
 		err = c.Commit(background)
-		if crashed := p.crashed.Load(); queue == "SINK" && err == nil && !crashed {
-			p.node.w.noteRetainedDelivery(p.node, got)
-		} else if queue != "SINK" && (err == nil || crashed) {
+		switch crashed := p.crashed.Load(); {
+		case err != nil && !crashed:
+		case queue == "SINK":
+			p.node.w.noteRetainedDelivery(p.node, got, !crashed)
+		default:
 			p.node.w.checkArrival(p.node, queue, got, !crashed)
 		}
 	}

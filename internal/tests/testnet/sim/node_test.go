@@ -54,6 +54,7 @@ type node struct {
 	parent             *node // as the operator intends it, also before the join
 	joined             bool
 	proxyUp, proxyDown bool                // the first join has put the proxy subscriptions for that direction in place
+	lastDelivered      map[string]*message // by retained topic, to SUB(STATE)
 	newest             map[string]*message // by topic: the latest publication that it has retained
 }
 

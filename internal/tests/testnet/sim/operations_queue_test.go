@@ -32,7 +32,7 @@ var queueOperations = []operation{
 	{name: blockSystemQueue, run: func(a action) {
 		a.block(pick(a.rand, append([]string{publicationQueue, clusterCommandQueue}, interManagerQueues...)...))
 	}},
-	{name: blockXmitQueue, run: func(a action) { a.block(pick(a.rand, a.node.xmitQueues...)) }},
+	{name: blockXmitQueue, traffic: []traffic{retained}, run: func(a action) { a.block(pick(a.rand, a.node.xmitQueues...)) }},
 	{name: "limit units of work", run: func(a action) { a.change("ALTER QMGR MAXUMSGS(20)", "ALTER QMGR MAXUMSGS(10000)") }},
 	{name: "retry dead letters", run: func(a action) { a.node.retryDeadLetters() }},
 }

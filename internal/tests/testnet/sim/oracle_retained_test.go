@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 )
@@ -77,7 +78,28 @@ func (w *world) checkRetainedAgreement() {
 			}
 		}
 	}
+	for _, n := range w.nodes {
+		for _, publisher := range w.nodes {
+			n.requireLastDelivery("t/state/" + publisher.name)
+		}
+	}
 	w.checkGlobalClears()
+}
+
+// stateCorrelID tells the copies for SUB(STATE) from others on its queue.
+var stateCorrelID = mqi.ID{'S', 'T', 'A', 'T', 'E'}
+
+// requireLastDelivery requires that the last value of n's durable subscription is not older than the one that n retains.
+func (n *node) requireLastDelivery(topic string) {
+	var last *message
+	n.w.locked(func() { last = n.lastDelivered[topic] })
+	switch held := n.retainedOn(topic); {
+	case held == nil:
+	case last == nil:
+		n.w.violate(endsOnOld, n, held, "it got none")
+	case last.id < held.id:
+		n.w.violate(endsOnOld, n, held, "it got #%d# last", last.id)
+	}
 }
 
 func (n *node) isApartFrom(other *node) bool {

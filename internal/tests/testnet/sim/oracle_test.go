@@ -36,6 +36,7 @@ const (
 	notRetained  breach = "not retained"
 	notCleared   breach = "retained despite a global clear"
 	outdated     breach = "an older publication stays"
+	endsOnOld    breach = "the subscriber does not end on the retained publication"
 	wentBack     breach = "replaced by an older publication"
 	stuck        breach = "stuck"
 	inDoubt      breach = "in doubt until RESOLVE CHANNEL"
@@ -168,10 +169,17 @@ func (w *world) checkUndisturbed(m *message) {
 }
 
 // noteRetainedDelivery leaves out later periods, in which a new or restored subscription may get the publication again.
-func (w *world) noteRetainedDelivery(n *node, got *mover.Message) {
+func (w *world) noteRetainedDelivery(n *node, got *mover.Message, certain bool) {
 	m := w.identify(got.Data)
+	if m == nil || m.kind != retained {
+		return
+	}
+	w.trace("%s: got #%d# from SINK, certain: %t", n, m.id, certain)
 	w.locked(func() {
-		if m != nil && m.kind == retained && m.period == w.period {
+		if got.MD.CorrelID == stateCorrelID {
+			n.lastDelivered[m.destination.Topic] = m
+		}
+		if certain && m.period == w.period {
 			m.received[n]++
 		}
 	})

@@ -23,7 +23,7 @@ func (s script) String() string               { return strings.Join(s, "\n") + "
 func (w *world) build() {
 	for i, s := range w.shape.nodes {
 		n := &node{Clock: clock.Real(), nodeShape: s, w: w, index: i, name: nodeName(i), ip: fmt.Sprint("127.0.0.", i+1),
-			joined: !s.late, proxyUp: !s.late, proxyDown: !s.late, newest: map[string]*message{}}
+			joined: !s.late, proxyUp: !s.late, proxyDown: !s.late, newest: map[string]*message{}, lastDelivered: map[string]*message{}}
 		if i > 0 && !s.member {
 			n.parent = w.nodes[s.childOf]
 		}
@@ -78,7 +78,7 @@ func (n *node) defineApplications(s *script) {
 	}
 	s.add("DEFINE QLOCAL(SINK)")
 	s.add("DEFINE SUB(NEWS) TOPICSTR('t/news/#') DEST(IN)")
-	s.add("DEFINE SUB(STATE) TOPICSTR('t/state/#') DEST(SINK)")
+	s.add("DEFINE SUB(STATE) TOPICSTR('t/state/#') DEST(SINK) DESTCORL(%X)", stateCorrelID[:])
 	if n.hasClusterQueue() {
 		s.add("DEFINE QLOCAL(CQ) CLUSTER(C) DEFBIND(NOTFIXED) CLWLUSEQ(ANY) %s", opened)
 	}
