@@ -72,6 +72,7 @@ func (f *forwarder) Unsubscribed(Subscription)                                  
 func (f *forwarder) Stamp(atLeast int64) int64                                   { return atLeast }
 func (f *forwarder) TopicsChanged()                                              {}
 func (f *forwarder) ForwardFailed(_, _ string, rc mqi.RC)                        { f.refusal = rc }
+func (f *forwarder) StaleCopies(pubsub.Pattern) func(context.Context)            { return nil }
 func (f *forwarder) Route(string, []pubsub.Peer, Outgoing) []pubsub.Forward {
 	return []pubsub.Forward{{Peer: pubsub.Peer{QMgr: "QM1"}, Header: []byte("header")}}
 }

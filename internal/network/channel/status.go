@@ -189,6 +189,20 @@ func (e *Engine) StalledSenders(queue string) (names []string) {
 	return names
 }
 
+// StateTowards reports whether a channel to a queue manager is running, and whether one is stopped or retrying. Those are its
+// cluster-senders, and the channels of its transmission queue.
+func (e *Engine) StateTowards(queue, manager string) (running, down bool) {
+	for _, ch := range e.all() {
+		d := e.commandTarget(ch.name)
+		if d == nil || d.typ == typeClusterSender && d.partner != manager || d.typ != typeClusterSender && d.xmitQ != queue {
+			continue
+		}
+		state, _ := e.worstState(ch)
+		running, down = running || state == Running, down || state == Stopped || state == Retrying
+	}
+	return running, down
+}
+
 // PendingReset returns the value of RESETSEQ.
 func (e *Engine) PendingReset(name string) string {
 	e.mu.Lock()

@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/freshness"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
@@ -48,6 +49,8 @@ type Engine struct {
 	ReceiverClusters func() []string
 	// SenderDown reports whether the channel of a transmission queue is stopped or retrying. It may be replaced before Start.
 	SenderDown func(queue string) bool
+	// SenderState reports whether a channel to a queue manager runs, and whether one is stopped or retrying. It may be replaced before Start.
+	SenderState func(queue, manager string) (running, down bool)
 	// ChannelPartner returns the queue manager to which a channel is connected, or "". It may be replaced before Start.
 	ChannelPartner func(channel string) string
 	// RetrySenders ends the retry interval of the channels to a queue manager. It may be replaced before Start.
@@ -60,6 +63,7 @@ type Engine struct {
 	log       logger
 	counters  counters
 	replays   *replay.Service
+	freshness freshness.Tracker
 	stamps    stamps
 	losses    losses
 	view      atomic.Pointer[view]
@@ -101,6 +105,7 @@ type Engine struct {
 // view is an immutable snapshot of the topology, read by publishers without a lock.
 type view struct {
 	routing.View
+	links      map[pubsub.Peer]*link // only for Told
 	recovery   recovering
 	topicWatch *topicWatch
 	awaited    sync.Map // the members that a routing.Uncovered note has named in the log
@@ -112,6 +117,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
 		ReceiverClusters: func() []string { return nil },
 		SenderDown:       func(string) bool { return false },
+		SenderState:      func(string, string) (bool, bool) { return false, false },
 		ChannelPartner:   func(string) string { return "" },
 		RetrySenders:     func(string) {},
 

@@ -116,6 +116,7 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 		}
 		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.Add, d.Remove), e.m.Clock().Now()), false)
 		senders[peer] = sender
+		e.freshness.Asked(peer, d.Add, e.m.Clock().Now())
 	}
 	if len(out) > 0 {
 		defer e.pending.schedule() // to await the receipts

@@ -67,11 +67,15 @@ func (e *Engine) isDown(parent string) bool {
 	if status.unreachable == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR || silent {
 		return true
 	}
-	route := e.m.TraceName(parent, controlQueue)
+	return e.SenderDown(e.transmissionQueueTo(parent))
+}
+
+func (e *Engine) transmissionQueueTo(manager string) string {
+	route := e.m.TraceName(manager, controlQueue)
 	if route.Last != nil && !objdef.Blank(route.Last.Get("XMITQ")) {
-		return e.SenderDown(strings.TrimSpace(route.Last.Get("XMITQ")))
+		return strings.TrimSpace(route.Last.Get("XMITQ"))
 	}
-	return e.SenderDown(route.QMgrName)
+	return route.QMgrName
 }
 
 // moveTimer fires while a move waits for its probes.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/freshness"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
@@ -68,6 +69,7 @@ type publicationWork struct {
 	e           *Engine
 	reader      *reader
 	repetitions qmgr.Repetitions
+	retained    []freshness.Arrival
 	exhausted   bool // its only message has reached the backout threshold
 }
 
@@ -85,7 +87,12 @@ func (u *publicationWork) repeatRetained(context.Context) error {
 	return nil
 }
 
-func (u *publicationWork) end(bool) { u.repetitions = qmgr.Repetitions{} }
+func (u *publicationWork) end(committed bool) {
+	if committed && len(u.retained) > 0 {
+		u.e.freshness.Heard(u.retained, u.e.m.Clock().Now())
+	}
+	u.repetitions, u.retained = qmgr.Repetitions{}, u.retained[:0]
+}
 
 // topicOf returns the topic string of a publication, or "" if it is malformed.
 func topicOf(m *message) string {
@@ -259,6 +266,9 @@ func (a *arrival) deliver() error {
 		return judged{err, result.Verdict, result.Refuser}
 	}
 	a.delivered = true
+	if origin := a.content.Version().Origin; origin != "" || a.content.Replay() {
+		a.work.retained = append(a.work.retained, freshness.Arrival{From: a.Sender(), Topic: topic, Origin: origin, News: result.News})
+	}
 	if result.NotRetained {
 		a.e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but "+
 			"not retained here, because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run "+

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
@@ -20,8 +21,9 @@ const (
 )
 
 // Link is what one peer has been told about the subscriptions on this side. The zero value is due an exchange of snapshots.
-// A change takes effect only once the caller reports that its messages have been put.
+// A change takes effect only once the caller reports that its messages have been put. Told may be called concurrently with the rest.
 type Link struct {
+	mu        invariants.Ranked[invariants.Leaf] // guards changes of told
 	state     linkState
 	told      map[pubsub.Pattern]bool // the proxy subscriptions at the peer, while the state is current
 	postponed map[pubsub.Pattern]bool // changes that wait until the peer has confirmed earlier ones
@@ -32,18 +34,28 @@ type Link struct {
 // Resend makes a snapshot due.
 func (l *Link) Resend() {
 	if l.state == current {
-		l.state, l.told = resendDue, nil
+		l.reset(resendDue, nil)
 	}
 }
 
 // Resync makes a snapshot due in both directions.
-func (l *Link) Resync() { l.state, l.told = resyncDue, nil }
+func (l *Link) Resync() { l.reset(resyncDue, nil) }
+
+func (l *Link) reset(state linkState, told map[pubsub.Pattern]bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.state, l.told = state, told
+}
 
 // SnapshotDue reports whether changes are pointless, because a snapshot will include them.
 func (l *Link) SnapshotDue() bool { return l.state != current }
 
 // Told reports whether the peer has been sent a proxy subscription.
-func (l *Link) Told(p pubsub.Pattern) bool { return l.told[p] }
+func (l *Link) Told(p pubsub.Pattern) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.told[p]
+}
 
 // NoteEpoch records that the peer has an epoch from another source.
 func (l *Link) NoteEpoch(epoch hierarchy.Epoch) { l.epoch = epoch }
@@ -72,6 +84,8 @@ func (l *Link) Compare(patterns, needed map[pubsub.Pattern]bool) (d Difference) 
 
 // Apply notes that a difference has been put.
 func (l *Link) Apply(d Difference) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for _, p := range d.Add {
 		l.told[p] = true
 	}
@@ -112,6 +126,14 @@ type Batch struct {
 	changes *Difference             // if they have the postponed changes
 }
 
+// Added lists the proxy subscriptions that are known to be new to the peer. Those of a snapshot may be old.
+func (b Batch) Added() []pubsub.Pattern {
+	if b.changes == nil {
+		return nil
+	}
+	return b.changes.Add
+}
+
 // Due numbers the check, and the snapshot or postponed changes, that are due. While the sender has a backlog they go only with a
 // check, so that a stopped channel does not fill its transmission queue.
 func (l *Link) Due(sender *Sender, needs Needs, now time.Time) Batch {
@@ -149,7 +171,8 @@ func (l *Link) Sent(b Batch) {
 	}
 	switch {
 	case b.Snapshot:
-		l.state, l.told, l.partial = current, b.needed, !b.needs.Complete
+		l.reset(current, b.needed)
+		l.partial = !b.needs.Complete
 		l.postponed = map[pubsub.Pattern]bool{}
 	case b.changes != nil:
 		l.Apply(*b.changes)

@@ -65,6 +65,8 @@ type Network interface {
 	Linked(peer pubsub.Peer) bool
 	// Wanted lists the patterns of the publications that go to a peer.
 	Wanted(peer pubsub.Peer) []pubsub.Pattern
+	// Current returns a test of whether the copies that match a peer's new proxy subscriptions are current, or have been awaited long enough.
+	Current(peer pubsub.Peer, patterns []pubsub.Pattern) func() bool
 	// Header returns the pubsub.Forward header of a replayed publication, or nil if it does not go to the peer.
 	Header(to pubsub.Peer, topic string, r *record.Record, subscribed, repair bool) []byte
 	// Failed reports an error after which the replay is retried.
@@ -80,6 +82,7 @@ type Service struct {
 
 	mu      invariants.Ranked[invariants.Leaf]
 	jobs    map[pubsub.Peer][]*job // in the order of their creation
+	delayed []*delayedJob
 	lastKey uint64
 }
 
@@ -113,7 +116,10 @@ func (s *Service) Add(wanted Job) {
 	} else {
 		j = s.waiting(wanted, false)
 	}
-	if j == nil {
+	if wanted.Patterns != nil && !wanted.Repair && len(s.delayed) < maxDelayed {
+		j = s.newJob(wanted)
+		s.delayed = append(s.delayed, &delayedJob{job: j})
+	} else if j == nil {
 		j = s.create(wanted)
 	}
 	s.mu.Unlock()
@@ -166,10 +172,15 @@ func (s *Service) waiting(wanted Job, collects bool) *job {
 
 // create is called with mu held.
 func (s *Service) create(wanted Job) *job {
-	s.lastKey++
-	j := &job{Job: wanted, key: fmt.Appendf(nil, "%s%016x", keyPrefix, s.lastKey)}
+	j := s.newJob(wanted)
 	s.jobs[j.Peer] = append(s.jobs[j.Peer], j)
 	return j
+}
+
+// newJob is called with mu held.
+func (s *Service) newJob(wanted Job) *job {
+	s.lastKey++
+	return &job{Job: wanted, key: fmt.Appendf(nil, "%s%016x", keyPrefix, s.lastKey)}
 }
 
 func (s *Service) announce(j *job) {

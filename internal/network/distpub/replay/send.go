@@ -59,14 +59,18 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) round() (wait time.Duration, pending bool) {
 	retained := s.m.Subscriptions().Retained()
 	last := retained.Last() // a change has its jobs before it has a number
+	delayed := s.releaseDelayed()
 	peers, clock := s.Peers(), s.m.Clock()
-	if len(peers) == 0 {
+	if len(peers) == 0 && !delayed {
 		retained.TrimClears(last)
 	}
 	if len(peers) == 0 && len(s.senders) > maxIdleSenders {
 		clear(s.senders)
 	}
 	wait = maxPause
+	if delayed {
+		wait = delayedPause
+	}
 	for _, peer := range peers {
 		d := s.senders[peer]
 		if d == nil {
@@ -85,7 +89,7 @@ func (s *Service) round() (wait time.Duration, pending bool) {
 		}
 		wait = min(wait, d.resume.Sub(clock.Now()))
 	}
-	return wait, len(peers) > 0
+	return wait, len(peers) > 0 || delayed
 }
 
 // step sends one part of a peer's first job, if it can.
