@@ -252,3 +252,19 @@ func TestRepetitionAfterLateCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestReplayAfterACleanStopDeliversOnlyWhatWasMissed(t *testing.T) {
+	simulate(t, tree, 0, func(w *simulation) {
+		a, b := w.sites["A"], w.sites["B"]
+		b.subscribe("S", "N/#")
+		w.settle()
+		a.retain("N/1", "old", nonpersistently)
+		a.retain("N/2", "unchanged", nonpersistently)
+		w.settle()
+		w.equal("before the stop", b.received(), "old", "unchanged")
+		w.intercept("A", "B", func() { a.retain("N/1", "new", nonpersistently) })
+		b.restartFrom(b.store)
+		w.settle()
+		w.equal("after it", b.received(), "new")
+	})
+}

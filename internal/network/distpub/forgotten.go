@@ -9,7 +9,7 @@ import (
 )
 
 // A topic's record tells which subscriptions have had a publication that a repair restores. This file covers the removals that may have
-// left no record: nonpersistent publications at the last stop, and the clears that version 0.6.0 has stored.
+// left no record: nonpersistent publications at a crash, and the clears that version 0.6.0 has stored.
 
 const clearKey = "pubsub.1.cleared "
 
@@ -29,7 +29,9 @@ type losses struct {
 }
 
 func (l *losses) load(m *qmgr.Manager) error {
-	l.start = loss{At: m.Clock().Now().UnixNano(), Serial: m.Subscriptions().Serial()}
+	if !m.Subscriptions().Retained().LoadedAllRecords() {
+		l.start = loss{At: m.Clock().Now().UnixNano(), Serial: m.Subscriptions().Serial()}
+	}
 	err := m.RangeState(store.TableMeta, []byte(clearKey), func(_, value []byte) (err error) {
 		var cleared loss
 		if json.Unmarshal(value, &cleared) == nil {

@@ -80,9 +80,13 @@ func (s *Store) loadRecords() error {
 			delete(s.records.unsaved, k.topic)
 		}
 	}
+	s.loadedAll = s.savedState == stateComplete && s.records.publications.weight < MaxRecords/2
 	s.keepsRecords.Store(len(state)+len(stored) > 0)
 	return err
 }
+
+// LoadedAllRecords reports whether the last stop saved all records, and they are too few for any to have been evicted.
+func (s *Store) LoadedAllRecords() bool { return s.loadedAll }
 
 func (s *Store) noteLost(ref pubsub.RetainedRef) {
 	if s.firstLost == 0 || Number(ref) < s.firstLost {

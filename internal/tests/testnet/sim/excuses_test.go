@@ -27,10 +27,12 @@ var (
 var excuses = []excuse{
 	// Nonpersistent and expiring messages.
 	{"crash", "A crash or a preemptive stop loses nonpersistent messages, even with NPMCLASS(HIGH)", func(v violation) bool {
-		return v.isMissingNonpersistent() && v.inTransit(crash).onRoute(v).unrepairedAt(v.message.sent).exist()
+		return v.isMissingNonpersistent() && v.inTransit(crash).onRoute(v).unrepairedAt(v.message.sent).exist() ||
+			v.lostLastCopyIn(crash, restore, recreate, rehost)
 	}},
 	{"class-normal", "A clean stop loses a nonpersistent message that waits on a queue with NPMCLASS(NORMAL)", func(v violation) bool {
-		return v.isMissingNonpersistent() && !v.w.shape.high && v.inTransit(restart).onRoute(v).unrepairedAt(v.message.sent).exist()
+		return v.isMissingNonpersistent() && !v.w.shape.high && v.inTransit(restart).onRoute(v).unrepairedAt(v.message.sent).exist() ||
+			!v.w.shape.high && v.lostLastCopyIn(restart)
 	}},
 	{"retained-restart", "A restart removes nonpersistent retained publications, although a neighbor may replay them",
 		func(v violation) bool {

@@ -197,3 +197,9 @@ func (v violation) clearsOfFutureVersions() disturbances {
 		return lead > 0 && (v.thisOrLater(recent) || v.message.globalClears(v.period).begunBy(d.repaired).unrepairedAt(since).exist())
 	})
 }
+
+// lostLastCopyIn reports whether a stop of the subscriber's own queue manager may have lost its copy of a nonpersistent publication.
+// The replay then restores the retained publication, but does not risk a duplicate.
+func (v violation) lostLastCopyIn(kinds ...string) bool {
+	return v.is(endsOnOld) && !v.message.persistent && v.sincePut(kinds...).on(v.node).unrepairedAt(v.message.sent).exist()
+}
