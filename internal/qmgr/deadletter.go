@@ -145,6 +145,9 @@ func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error)
 			return outcome, err
 		}
 	}
+	if d := c.m.opt.Distributor; d != nil && c.opt.Partner != "" && name == PublicationQueue && mover.Classify(msg.Reason) == mover.Blocked {
+		d.PublicationRefused(msg.Data)
+	}
 	for _, r := range reports {
 		if c.opt.Partner != "" {
 			r.who, r.more = c.putter(&msg.MD)

@@ -127,10 +127,11 @@ func (e *Engine) maintain(ctx context.Context) {
 	e.followForgotten()
 	e.repairRestored()
 	e.requestDeleted()
+	awaitsQueue := e.askForRefused()
 	err = errors.Join(err, e.maintainRecovery(ctx), e.maintainMove(ctx))
 	e.answerProbes()
 	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
-	e.retrying.Store(err != nil)
+	e.retrying.Store(err != nil || awaitsQueue)
 	if len(e.links) == 0 {
 		e.queues.disconnect(ctx)
 	}

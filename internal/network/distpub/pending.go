@@ -23,6 +23,7 @@ type pending struct {
 	wake  chan struct{}
 	tasks atomic.Uint32 // hooks add tasks while they hold locks of their own
 
+	refused  pendingSet[pubsub.Peer]    // the senders of retained publications that a channel could not put
 	restored pendingSet[string]         // partners that were restored or re-created, and whose links need a replay
 	requests pendingSet[pubsub.Pattern] // not yet on the request queue
 	deleted  pendingSet[pubsub.Peer]    // an operator has deleted one of their proxy subscriptions

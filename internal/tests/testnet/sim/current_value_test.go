@@ -27,6 +27,33 @@ func (n *node) requireCurrent(want *message) {
 	n.requireLastDelivery(want.destination.Topic)
 }
 
+func TestCurrentValueAfterAChannelHasDeadLettered(t *testing.T) {
+	for name, s := range map[string]shape{"hierarchy": parentAndChild, "cluster": repositories} {
+		for _, restarts := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", with a restart: ", restarts), func(t *testing.T) {
+				t.Parallel()
+				w := simulate(t, s, func(w *world) {
+					a, b := w.nodes[0], w.nodes[1]
+					defer b.operator().part(blockSystemQueue, b).end()
+					b.insist("ALTER QLOCAL(" + publicationQueue + ") PUT(DISABLED)")
+					sent := a.mustSend(burst{kind: retained, count: 3, persistent: true})
+					time.Sleep(10 * time.Minute)
+					if depth := b.depth(deadLetterQueue); depth != len(sent) {
+						w.violate(failed, b, nil, "%d dead letters", depth)
+					}
+					b.insist("ALTER QLOCAL(" + publicationQueue + ") PUT(ENABLED)")
+					if restarts {
+						b.undergo(restart, 0)
+					}
+					time.Sleep(10 * time.Minute)
+					b.requireCurrent(sent[len(sent)-1])
+				})
+				w.mustPass(t, nil)
+			})
+		}
+	}
+}
+
 func TestSubscribersEndOnTheCurrentValue(t *testing.T) {
 	member := nodeShape{member: true}
 	cluster := network(nodeShape{member: true, topicHost: true}, member, member)
