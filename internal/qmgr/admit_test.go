@@ -73,6 +73,7 @@ func (f *forwarder) Stamp(atLeast int64) int64                                  
 func (f *forwarder) TopicsChanged()                                              {}
 func (f *forwarder) ForwardFailed(_, _ string, rc mqi.RC)                        { f.refusal = rc }
 func (f *forwarder) StaleCopies(pubsub.Pattern) func(context.Context)            { return nil }
+func (f *forwarder) Hosts(string) []pubsub.Peer                                  { return nil }
 func (f *forwarder) Route(string, []pubsub.Peer, Outgoing) []pubsub.Forward {
 	return []pubsub.Forward{{Peer: pubsub.Peer{QMgr: "QM1"}, Header: []byte("header")}}
 }

@@ -1,7 +1,9 @@
 package distpub_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"testing"
@@ -49,6 +51,9 @@ func (r *reading) drain() {
 		m, err := mover.Get(context.Background(), r.conn, r.queue, mover.Request{})
 		if err != nil {
 			return
+		}
+		if bytes.HasPrefix(m.Data, []byte("RFH ")) {
+			m.Data = m.Data[binary.LittleEndian.Uint32(m.Data[8:]):]
 		}
 		r.texts = append(r.texts, string(m.Data))
 	}
@@ -263,8 +268,33 @@ func TestReplayAfterACleanStopDeliversOnlyWhatWasMissed(t *testing.T) {
 		w.settle()
 		w.equal("before the stop", b.received(), "old", "unchanged")
 		w.intercept("A", "B", func() { a.retain("N/1", "new", nonpersistently) })
-		b.restartFrom(b.store)
+		must(w, b.m.Subscriptions().Retained().CloseRecords()) // as a clean stop does
+		b.crash()
 		w.settle()
 		w.equal("after it", b.received(), "new")
 	})
+}
+
+func TestTopicHostGetsAPublicationThatIsCommittedAfterTheJoin(t *testing.T) {
+	for _, shape := range topologies[2:] {
+		t.Run(shape.name, func(t *testing.T) {
+			simulate(t, shape, 0, func(w *simulation) {
+				a, c := w.sites["A"], w.sites["C"]
+				c.subscribe("S", "N/#")
+				a.setOutside(true)
+				w.settle()
+				publisher, err := a.m.Connect(w.Context(), auth.System("admin"), qmgr.ConnectOptions{})
+				must(w, err)
+				defer publisher.Break()
+				must(w, a.tryRetain(publisher, "N/1", "late", persistently, mqi.MQPMO_SYNCPOINT))
+				must(w, a.tryRetain(publisher, "N/2", "private", persistently, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_SCOPE_QMGR))
+				a.setOutside(false)
+				w.settle()
+				must(w, publisher.Commit(w.Context()))
+				w.settle()
+				w.allRetain("N/1", "late", shape.hosts...)
+				w.equal("subscriber", c.received(), "late")
+			})
+		})
+	}
 }

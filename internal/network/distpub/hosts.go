@@ -54,3 +54,13 @@ func (e *Engine) storeHosted(host pubsub.Peer, topics []uint64) {
 	}
 	e.m.SubmitState(entry)
 }
+
+// Hosts implements qmgr.Distributor.
+func (e *Engine) Hosts(topic string) (hosts []pubsub.Peer) {
+	if t, viaHost := e.view.Load().Topics.Find(topic); viaHost {
+		for _, name := range t.Hosts {
+			hosts = append(hosts, pubsub.Peer{QMgr: name, Cluster: t.Cluster})
+		}
+	}
+	return hosts
+}
