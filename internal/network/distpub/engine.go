@@ -49,7 +49,7 @@ type Engine struct {
 	ReceiverClusters func() []string
 	// SenderDown reports whether the channel of a transmission queue is stopped or retrying. It may be replaced before Start.
 	SenderDown func(queue string) bool
-	// SenderState reports whether a channel to a queue manager runs, and whether one is stopped or retrying. It may be replaced before Start.
+	// SenderState reports whether a channel to a queue manager runs, and whether one is down. It may be replaced before Start.
 	SenderState func(queue, manager string) (running, down bool)
 	// ChannelPartner returns the queue manager to which a channel is connected, or "". It may be replaced before Start.
 	ChannelPartner func(channel string) string

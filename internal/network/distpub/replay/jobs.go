@@ -65,7 +65,7 @@ type Network interface {
 	Linked(peer pubsub.Peer) bool
 	// Wanted lists the patterns of the publications that go to a peer.
 	Wanted(peer pubsub.Peer) []pubsub.Pattern
-	// Current returns a test of whether the copies that match a peer's new proxy subscriptions are current, or have been awaited long enough.
+	// Current returns a test of whether the copies that match a peer's new proxy subscriptions need no further wait.
 	Current(peer pubsub.Peer, patterns []pubsub.Pattern) func() bool
 	// Header returns the pubsub.Forward header of a replayed publication, or nil if it does not go to the peer.
 	Header(to pubsub.Peer, topic string, r *record.Record, subscribed, repair bool) []byte
