@@ -13,7 +13,6 @@ import (
 
 // eachRole runs a test with A, B or neither at the previous release. A is the parent, and publishes.
 func eachRole(t *testing.T, test func(t *testing.T, hub, till *node)) {
-	testtier.Long(t)
 	mixes(t, testnet.PreviousRelease, []string{"A", "B", "none"}, func(t *testing.T, a, b *node) {
 		hierarchy(a, b)
 		test(t, a, b)
@@ -22,8 +21,8 @@ func eachRole(t *testing.T, test func(t *testing.T, hub, till *node)) {
 
 func awaitNoProxy(t *testing.T, n *node) {
 	testnet.Eventually(t, "the end of the proxy subscription", func() bool {
-		out, _ := n.TryMQSC("DISPLAY SUB(*) SUBTYPE(PROXY)") // it fails when nothing is found
-		return !strings.Contains(out, "SUBID")
+		out, _ := n.TryMQSC("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR") // it fails when nothing is found
+		return !strings.Contains(out, "TOPICSTR(price)")
 	})
 }
 
@@ -44,6 +43,7 @@ func firstPrice(t *testing.T, n *node) string {
 }
 
 func TestTillWithAnOldCopy(t *testing.T) {
+	testtier.Long(t)
 	eachRole(t, func(t *testing.T, hub, till *node) {
 		retain(t, hub, "price", "100")
 		till.MQSC("DEFINE SUB(S) TOPICSTR('price') DEST(IN) PSPROP(NONE)")
@@ -71,6 +71,7 @@ func TestTillWithAnOldCopy(t *testing.T) {
 }
 
 func TestOverflowBetweenReleases(t *testing.T) {
+	testtier.Long(t)
 	eachRole(t, func(t *testing.T, hub, till *node) {
 		retain(t, hub, "price", "99")
 		till.MQSC("DEFINE SUB(S) TOPICSTR('price') DEST(IN) PSPROP(NONE)")

@@ -201,5 +201,9 @@ func (v violation) clearsOfFutureVersions() disturbances {
 // lostLastCopyIn reports whether a stop of the subscriber's own queue manager may have lost its copy of a nonpersistent publication.
 // The replay then restores the retained publication, but does not risk a duplicate.
 func (v violation) lostLastCopyIn(kinds ...string) bool {
-	return v.is(endsOnOld) && !v.message.persistent && v.sincePut(kinds...).on(v.node).unrepairedAt(v.message.sent).exist()
+	if !v.is(endsOnOld) || v.message.persistent {
+		return false
+	}
+	put := v.message.sent.Add(min(0, v.message.sender.skew-v.node.skew)) // as it seems there
+	return v.w.between(0, v.period, kinds).on(v.node).unrepairedAt(put).exist()
 }
