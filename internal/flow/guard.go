@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth/replymark"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -54,8 +55,8 @@ func (w *worker) probe(od *mqi.OD, options int32) error {
 }
 
 // checkDestination applies USERID. A destination that a message has chosen must also not resolve to a queue whose
-// messages a queue manager acts on.
-func (w *worker) checkDestination(d destination, chosen bool) error {
+// messages a queue manager acts on, or be a local reply queue that is closed to the request's sender.
+func (w *worker) checkDestination(d destination, md *mqi.MD, chosen bool) error {
 	if !chosen && w.flow.user == "" {
 		return nil
 	}
@@ -67,6 +68,9 @@ func (w *worker) checkDestination(d destination, chosen bool) error {
 	isLocal := od.UnknownDestCount == 0 || od.ResolvedQMgrName == "" || od.ResolvedQMgrName == w.flow.engine.qm.Name()
 	if isSystemQueue(d.queue) || isSystemQueue(od.ResolvedQName) || isLocal && w.flow.engine.queueAttr(od.ResolvedQName, "USAGE") == "XMITQ" {
 		return fmt.Errorf("a message cannot direct a flow to %s, which is or leads to a system or transmission queue", d.queue)
+	}
+	if mark := replymark.For(d.queue); isLocal && (mark == w.inputIdentity || mark == md.ApplIdentityData) {
+		return fmt.Errorf("the request's sender has neither GET nor PUT authority on its reply queue %s; grant one, and send it again", d.queue)
 	}
 	return nil
 }

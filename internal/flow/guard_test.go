@@ -3,9 +3,11 @@ package flow_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 func TestGuards(t *testing.T) {
@@ -78,6 +80,44 @@ func TestAuthority(t *testing.T) {
 		r.equal("depth of FAR", r.depth("FAR"), 0)
 		r.rejects("DISPLAY QLOCAL(AMQ.*)")
 		r.want("O.OUT", r.start(replyTo("O.OUT@ANY.SALES")).body)
+	})
+	scenario(t, "a client's reply goes only where it may get or put", func(r *rig) {
+		r.mqsc(`DEFINE QLOCAL(FAR) USAGE(XMITQ); DEFINE QREMOTE(SELF); DEFINE QALIAS(TOHELD) TARGET(HELD); DEFINE QALIAS(TOOUT) TARGET(O.OUT)
+			DEFINE TOPIC(T) TOPICSTR('t'); DEFINE SUB(IN) TOPICSTR('t') DEST(F.IN); DEFINE QALIAS(PUBLISH) TARGTYPE(TOPIC) TARGET(T)
+			DEFINE TOPIC(PAY) TOPICSTR('pay'); DEFINE SUB(PAY) TOPICSTR('pay') DEST(HELD); DEFINE QALIAS(PAY) TARGTYPE(TOPIC) TARGET(PAY)
+			SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT); SET AUTHREC PROFILE(T) OBJTYPE(TOPIC) PRINCIPAL('app') AUTHADD(PUB)
+			SET AUTHREC PROFILE(PUBLISH) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)
+			SET AUTHREC PROFILE('F.IN') OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)
+			SET AUTHREC PROFILE('O.OUT') OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(GET)`)
+		r.module("COMPUTE", "M", "SET OutputRoot.MQMD.ReplyToQ = InputRoot.MQMD.ReplyToQ; SET OutputRoot.XMLNSC.a = 1;")
+		request := func(by qmgr.ConnectOptions, queue, reply string, options int32) {
+			c, err := r.qm.Connect(r.Context(), auth.Identity{User: "app", UID: -1}, by)
+			r.check(err)
+			defer c.Break()
+			od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+			od.ObjectName, pmo.Options = queue, options|mqi.MQPMO_NO_SYNCPOINT
+			replyTo(reply)(&md)
+			r.check(c.Put1(r.Context(), &od, &md, &pmo, []byte("<a/>")))
+			synctest.Wait()
+		}
+		var client qmgr.ConnectOptions
+		for _, items := range []string{"OUT MQREPLY", "N PASSTHRU; OUT MQREPLY"} {
+			r.flow("F", simple, items)
+			for _, reply := range []string{"HELD", "HELD@SELF", "TOHELD", "PAY"} {
+				request(client, "F.IN", reply, 0)
+				request(client, "F.IN", reply, mqi.MQPMO_NO_CONTEXT)
+				request(client, "PUBLISH", reply, 0)
+				r.equal("refusals and replies for "+reply, []int{len(r.drain("BO")), r.depth("HELD")}, []int{3, 0})
+			}
+			request(client, "F.IN", "O.OUT", 0)
+			request(client, "F.IN", "TOOUT", 0)
+			r.equal("replies for a user with GET", len(r.drain("O.OUT")), 2)
+		}
+		r.mqsc("DISPLAY FLSTATUS(F)", "neither GET nor PUT")
+		request(client, "F.IN", "HELD@FAR", 0)
+		r.equal("replies to another queue manager", r.depth("FAR"), 1)
+		request(qmgr.ConnectOptions{Internal: true, Partner: "FAR"}, "F.IN", "HELD", 0)
+		r.equal("replies for a channel", r.depth("HELD"), 1)
 	})
 	scenario(t, "a flow runs as its USERID", func(r *rig) {
 		const user = "'a.rather.long.name'"

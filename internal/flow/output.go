@@ -96,7 +96,7 @@ func (o *output) destinations(w *worker, a assembly, md *mqi.MD) ([]destination,
 		if d.queue == "" {
 			return nil, fmt.Errorf("the message names no queue for DESTMODE(%s)", o.mode)
 		}
-		if err := w.checkDestination(d, o.mode != "QUEUE"); err != nil {
+		if err := w.checkDestination(d, md, o.mode != "QUEUE"); err != nil {
 			return nil, err
 		}
 	}

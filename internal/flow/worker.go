@@ -56,6 +56,7 @@ type invocation struct {
 	continues                 bool // the current path is the first of a FLOWORD node that has a second
 	transactional, persistent bool
 	source                    string        // input queue
+	inputIdentity             string        // its ApplIdentityData
 	traceContext              trace.Context // of the input
 	environment               *esql.Node
 	fanOuts                   []*aggr.Control // of the AGGRCTL nodes on the call stack

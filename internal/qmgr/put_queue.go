@@ -34,6 +34,9 @@ func (p *putting) admitToQueue() (rc mqi.RC) {
 				return rc
 			}
 			c.complete(to, p.head, p.pmo, now)
+			if !to.res.remote {
+				c.markForeignReply(md)
+			}
 			return 0
 		})
 	}

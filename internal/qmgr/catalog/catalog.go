@@ -158,6 +158,13 @@ func (c *Catalog[O]) Len() (n int) {
 	return n
 }
 
+// Count returns the number of objects of a class.
+func (c *Catalog[O]) Count(class objdef.Class) int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return len(c.byName[class])
+}
+
 // Definitions returns all definitions that are in effect.
 func (c *Catalog[O]) Definitions() map[Key]*objdef.Def {
 	type pair struct {
