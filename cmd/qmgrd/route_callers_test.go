@@ -137,7 +137,7 @@ var admittedUsers = map[string][]string{
 	"messaging readonly admin": {"GET " + restBase + "/admin/qmgr", "GET " + restBase + "/admin/qmgr/{qm}",
 		"GET " + restBase + "/admin/installation", "GET " + restBase + "/admin/installation/{name}"},
 	"readonly admin": {"GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue|/ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}",
-		"POST " + restBase + "/admin/action/qmgr/{qm}/mqsc", "POST /qmgrd/network",
+		"POST " + restBase + "/admin/action/qmgr/{qm}/mqsc", "POST /qmgrd/network", "GET /qmgrd/export|/qmgrd/changes",
 		"GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes|/qmgrd/overview",
 		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history"},
 	"messaging admin": {"GET|POST|DELETE " + restBase + "/messaging/qmgr/{qm}/queue/{q}/message",

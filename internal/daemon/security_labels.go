@@ -24,7 +24,7 @@ func changesKeyRepository(old, next *objdef.Def) bool {
 
 // refuseMistypedKeyRepository examines a new SSLKEYR. A preview accepts the stored one, and reads files only for an administrator.
 func (s *security) refuseMistypedKeyRepository(r *executor.Request, _, next *objdef.Def) *attr.Reply {
-	if r.Scratch() != nil && (!r.Identity().Admin || !changesKeyRepository(s.qm.QmgrDef(), next)) {
+	if scratch := r.Scratch(); scratch != nil && (scratch.Redacted || !changesKeyRepository(s.qm.QmgrDef(), next)) {
 		return nil
 	}
 	keys := s.newKeys(func() *objdef.Def { return next })

@@ -154,7 +154,7 @@ func describeUnused(m *qmgr.Manager, s *pubsub.Sub, lastGet time.Time) string {
 }
 
 // Outlook says what would keep another message on a queue, or returns "" if nothing is known.
-func (e *Examiner) Outlook(name string) string {
+func (e *Examiner) Outlook(name string, admin bool) string {
 	m := e.Manager
 	o := m.Lookup(qmgr.ClassQueue, name)
 	if o == nil || o.Queue == nil || o.Def() == nil {
@@ -168,13 +168,13 @@ func (e *Examiner) Outlook(name string) string {
 	case backouts != nil:
 		return describeBackouts(m, d, backouts)
 	case q.Use().Depth > 0 && idleConsumers(consumers) == discard.ConsumerBuffer:
-		return because(discard.ConsumerBuffer, describeConsumers(m, consumers, true))
+		return because(discard.ConsumerBuffer, describeConsumers(m, consumers, admin))
 	case ConsumingMembers(m, d) > 0:
 		return ""
 	case d.Get("USAGE") == "XMITQ":
-		return e.whyUnsent(q, d, 1, true)
+		return e.whyUnsent(q, d, 1, admin)
 	case len(consumers) == 0:
 		return whyUnread(m, q, d, 1)
 	}
-	return "its consumers are " + describeConsumers(m, consumers, true)
+	return "its consumers are " + describeConsumers(m, consumers, admin)
 }

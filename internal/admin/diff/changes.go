@@ -101,7 +101,7 @@ func (t *trial) describe(h *history) []Change {
 		(h.before.Kind != h.after.Kind || h.deleted && (h.before.Kind == "SUB" || h.messages > 0))
 	if h.before != nil && h.after != nil && !recreated {
 		c := newChange(Alter, h.after)
-		for _, a := range differences(h.before, h.after) {
+		for _, a := range t.differences(h.before, h.after) {
 			if a.Reset = h.reset[a.Name]; a.Name != "DEFORDER" || t.wiresReordered(h.after) {
 				c.Attributes = append(c.Attributes, a)
 			}
@@ -114,12 +114,12 @@ func (t *trial) describe(h *history) []Change {
 	var list []Change
 	if h.before != nil {
 		c := newChange(Delete, h.before)
-		c.Messages, c.Attributes = h.messages, differences(h.before, nil)
+		c.Messages, c.Attributes = h.messages, t.differences(h.before, nil)
 		list = append(list, c)
 	}
 	if h.after != nil {
 		c := newChange(Create, h.after)
-		c.Attributes = differences(nil, h.after)
+		c.Attributes = t.differences(nil, h.after)
 		list = append(list, c)
 	}
 	return list

@@ -22,6 +22,8 @@ import (
 type Scratch struct {
 	// PartSize limits the subscriptions that are loaded at one time (scratch_parts.go).
 	PartSize int
+	// Redacted says that the user of the copy may learn neither a secret nor anything about the server's files.
+	Redacted bool
 
 	live, m *qmgr.Manager
 	parts   parts
@@ -58,6 +60,17 @@ type Outcome struct {
 // outside it.
 func OpenScratch(live *qmgr.Manager, commands []Command) (*Scratch, error) {
 	return openScratch(live, commands, live.Catalog().Definitions())
+}
+
+// OpenRedactedScratch is OpenScratch without the secrets.
+func OpenRedactedScratch(live *qmgr.Manager, commands []Command) (*Scratch, error) {
+	definitions := live.Catalog().Definitions()
+	for k, d := range definitions {
+		definitions[k] = Redact(d)
+	}
+	s, err := openScratch(live, commands, definitions)
+	s.Redacted = true
+	return s, err
 }
 
 // OpenFreshScratch is OpenScratch for a queue manager that has only the given definitions, and has never run.
@@ -149,6 +162,9 @@ func (s *Scratch) GroupDefinition(k qmgr.Key) (*objdef.Def, error) {
 		}
 		s.group = map[qmgr.Key]*objdef.Def{}
 		for _, d := range defs {
+			if s.Redacted {
+				d = Redact(d)
+			}
 			s.group[qmgr.Key{Class: objdef.ClassOf(d.Kind), Name: d.Name}] = d
 		}
 	}
@@ -258,6 +274,8 @@ func (s *Scratch) startOrStop(x *Request) *attr.Reply {
 		return command.NotFoundOf(k.Class, k.Name)
 	case k.Class == objdef.ClassChannel && !objdef.Blank(o.Def().Get("XMITQ")):
 		s.Doubt("this can change GET and TRIGGER of transmission queue " + o.Def().Get("XMITQ") + ", and whether it is open")
+	case c.Object == "FLOW" && s.Redacted:
+		s.Doubt("a flow is checked only for an administrator, because that needs the source of its ESQL")
 	case c.Object == "FLOW":
 		if x.handler != nil { // it only checks
 			if reply := x.handler.Run(x); reply.Failed() {

@@ -123,7 +123,9 @@ func (x *Request) isRouted(qName string) bool {
 // storedSecret returns the stored form of a password for d. Hashes are salted, so a Scratch keeps the live one if it
 // matches: setting the same password again is then no difference.
 func (x *Request) storedSecret(d *objdef.Def, keyword, secret string) string {
-	if s := x.Scratch(); s != nil {
+	if s := x.Scratch(); s != nil && s.Redacted {
+		return secret // nothing compares it
+	} else if s != nil {
 		name := d.Name
 		if d.Kind == "QMGR" {
 			name = objdef.QmgrName

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -60,6 +61,11 @@ func (e *exporter) describeScope() {
 		e.comment(partialComment)
 		return
 	}
+	if e.hidesAny() {
+		e.comment(partialComment)
+		e.comment("It lacks what the user may not display.")
+		return
+	}
 	e.warnOfNeighbors()
 	baseline, err := Baseline(e.m)
 	e.err = cmp.Or(e.err, err)
@@ -74,6 +80,19 @@ func (e *exporter) describeScope() {
 	for _, text := range gone {
 		e.comment(withoutComment + text)
 	}
+}
+
+// hidesAny reports whether Options.Sees leaves out a definition.
+func (e *exporter) hidesAny() bool {
+	if e.o.Sees == nil {
+		return false
+	}
+	for k, d := range e.m.Catalog().Definitions() {
+		if k.Class == graph.ClassESQL && !e.o.MQOnly || Includes(d) && !e.o.sees(d) {
+			return true
+		}
+	}
+	return false
 }
 
 // Header is what the comments at the start of a script say.

@@ -30,6 +30,8 @@ type Options struct {
 	Name string
 	// Format is mqsc (also ""), 1line or setmqaut (authority records alone).
 	Format string
+	// Sees is set for a user who is not an administrator. It selects the objects, and the source of ESQL is left out.
+	Sees func(kind attr.Kind, name string) bool
 }
 
 // exportTypes are the object types of Type.
@@ -63,6 +65,9 @@ func (o *Options) exports(word string) bool {
 
 // named applies Name.
 func (o *Options) named(name string) bool { return o.Name == "" || auth.MatchStars(o.Name, name) }
+
+// sees applies Sees.
+func (o *Options) sees(d *objdef.Def) bool { return o.Sees == nil || o.Sees(d.Kind, d.Name) }
 
 // wants reports whether objects of a class are wanted.
 func (o *Options) wants(c objdef.Class) bool {
@@ -120,7 +125,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 				if !o.named(ob.Name) {
 					continue
 				}
-				if d := ob.Def(); d != nil && isTemplate(d) == templates {
+				if d := ob.Def(); d != nil && isTemplate(d) == templates && o.sees(d) {
 					e.object(ob, d)
 				}
 			}
@@ -190,7 +195,7 @@ func (e *exporter) items(d, base *objdef.Def) []attr.Item {
 		if a.Positional || same && !(need[a.Name] && d.Val(i) != "") {
 			continue
 		}
-		if a.Hidden {
+		if a.Hidden || e.o.Sees != nil && mqsc.HoldsPassword(a) && d.Val(i) != "" {
 			if d.Val(i) != "" {
 				e.secret(d, a.Name)
 			}
@@ -314,7 +319,7 @@ func (e *exporter) base(d *objdef.Def) *objdef.Def {
 		return nil
 	}
 	if t := objdef.TemplateOf(d.Kind); t != d.Name {
-		if o := e.m.Lookup(objdef.ClassOf(d.Kind), t); o != nil && o.Def().Kind == d.Kind {
+		if o := e.m.Lookup(objdef.ClassOf(d.Kind), t); o != nil && o.Def().Kind == d.Kind && e.o.sees(o.Def()) {
 			for i := range base.Schema.Attrs {
 				if a := &base.Schema.Attrs[i]; a.Define == attr.Yes && !a.Positional {
 					base.SetVal(i, o.Def().Val(i))

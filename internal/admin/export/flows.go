@@ -58,6 +58,10 @@ func (e *exporter) writeChosen(d *objdef.Def, name string, choose func(*attr.Att
 
 // esql writes the source inline, line by line in every format, so that the export needs no other file.
 func (e *exporter) esql(d *objdef.Def) {
+	if e.o.Sees != nil {
+		e.comment("ESQL(" + d.Name + ") is exported only for an administrator")
+		return
+	}
 	text, err := mqsc.UnescapeSource(d.Get("SOURCE"))
 	if e.err = cmp.Or(e.err, err); e.err == nil {
 		_, e.err = fmt.Fprintf(e.w, "DEFINE ESQL(%s) SRCFILE(%s) DESCR(%s) REPLACE SOURCE('-\n%s')\n", mqsc.Quote(d.Name, nil),

@@ -31,7 +31,7 @@ func (e *exporter) readGroup() {
 func (e *exporter) groupObjects(class objdef.Class, templates bool) {
 	for _, name := range slices.Sorted(maps.Keys(e.group[class])) {
 		d := e.group[class][name]
-		if !e.o.named(name) || isTemplate(d) != templates {
+		if !e.o.named(name) || isTemplate(d) != templates || !e.o.sees(d) {
 			continue
 		}
 		var base *objdef.Def

@@ -18,6 +18,8 @@ const (
 	NewObject // the object's type, the LIKE object and a replaced object
 	Listed    // each object, which is otherwise left out of the reply
 	Topic     // a topic object at or above the topic string
+	Shown     // the queue manager; the reply has only what DISPLAY would show
+	Every     // the queue manager, and DSP on every object
 	Opened    // whatever the request opens, as in MQOPEN
 	FlowList  // the flow's HTTPUSER or HTTPGRP
 	LoggedIn
@@ -96,10 +98,12 @@ var Routes = []Row{
 	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
-	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes|/qmgrd/explain",
+	local(row(Shown, auth.Connect|auth.Display, "GET /qmgrd/export|/qmgrd/changes")),
+	local(row(Every, auth.Connect|auth.Display, "GET /qmgrd/explain", "POST /qmgrd/diff|/qmgrd/drift")),
+	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
 		"POST /qmgrd/support",
-		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/diff|/qmgrd/drift|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
+		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 
 // Expand lists the commands or routes of a row.

@@ -71,6 +71,8 @@ var scopeTexts = map[Scope]string{
 	NewObject:     "%s on the type (`@class`), DSP on the LIKE object, and CHG on a replaced object",
 	Listed:        "%s on each object, or on a subscription's topic; the reply omits the others",
 	Topic:         "%s on a topic object at or above the topic, or above its first wildcard",
+	Shown:         "%s on the queue manager; the reply has only what DISPLAY would show",
+	Every:         "%s on the queue manager, and DSP on every object",
 	Opened:        "What the [opens](../security.md#authority-records) need",
 	FlowList:      "The flow's HTTPUSER names the user, or its HTTPGRP one of the user's groups",
 	LoggedIn:      "A login",

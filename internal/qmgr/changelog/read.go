@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
@@ -26,6 +27,7 @@ type Query struct {
 	Origin string // blank selects all
 	Since  time.Time
 	Limit  int
+	Sees   func(kind attr.Kind, name string) bool // nil selects all
 }
 
 // Page is the result of a query.
@@ -88,6 +90,9 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 			continue
 		}
 		if e.Time.Before(q.Since) || q.Origin != "" && e.Origin != q.Origin || q.Object != "" && !objdef.Generic(q.Object, cmp.Or(e.Object, e.Name)) {
+			continue
+		}
+		if q.Sees != nil && !q.Sees(attr.Kind(e.Type), e.Name) {
 			continue
 		}
 		found = append(found, e)

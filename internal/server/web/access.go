@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -43,16 +44,48 @@ func (s *Server) ruleOf(pattern string) access.Rule {
 func (s *Server) require(rule access.Rule, next exchange.Handler) exchange.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		switch id := exchange.IdentityOf(r); {
+		case rule.Scope == access.Shown, rule.Scope == access.Every:
+			if id.Admin || exchange.MechanismOf(r) == "" && id.Origin != "local" {
+				return s.admin(next)(w, r)
+			}
+			return s.asViewer(rule, next, w, r)
 		case rule.Local && id.Origin == "local": // MQCONN checks the caller
 		case rule.Scope == access.Administrator, rule.Scope == access.QueueManager && exchange.MechanismOf(r) == "":
 			return s.admin(next)(w, r)
 		case rule.Scope == access.QueueManager && !s.opt.Manager.Access().HasQmgrAuthority(id, rule.Auth):
-			p := exchange.Refuse("MQWB0103E", "user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
-			p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
-			return p
+			return notAuthorized("user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
 		}
 		return next(w, r)
 	}
+}
+
+func notAuthorized(format string, args ...any) error {
+	p := exchange.Refuse("MQWB0103E", format, args...)
+	p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
+	return p
+}
+
+// asViewer admits a user who is not an administrator to a route that shows definitions. The handler gets the identity of an MQCONN,
+// which decides a local user's groups.
+func (s *Server) asViewer(rule access.Rule, next exchange.Handler, w http.ResponseWriter, r *http.Request) error {
+	c, err := s.commandSession(r, "qmgrd")
+	if err != nil {
+		return err
+	}
+	id, control := c.Identity(), s.opt.Manager.Access()
+	exchange.Leave(r, c)
+	if !control.HasQmgrAuthority(id, rule.Auth) {
+		return notAuthorized("user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
+	}
+	if rule.Scope == access.Every {
+		if need := executor.NewViewer(s.opt.Manager, id).FirstHidden(); need != nil {
+			lacks, by := control.Missing(&id, need)
+			_ = control.Deny(&access.Denial{Op: r.Pattern, Need: *need, Lacks: lacks, By: by, User: id.User, // its error names the object
+				Event: mqi.Event{Qualifier: mqi.MQRQ_CMD_NOT_AUTHORIZED}})
+			return notAuthorized("user %s needs DSP authority over every object; the error log names one that lacks it", id.User)
+		}
+	}
+	return next(w, r.WithContext(exchange.WithIdentity(r.Context(), id)))
 }
 
 // admin lets administrators through.

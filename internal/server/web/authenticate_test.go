@@ -139,7 +139,7 @@ var (
 	openToAnyone  = regexp.MustCompile(`^(GET /\{\$\}|GET /healthz|GET /readyz|GET (/ibmmq)?/console/(\{\$\}|login/.*)|POST .*/login)$`)
 	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/|^GET /qmgrd/(manual|moment)`)
 	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues.*|qmgrd/topics.*|qmgrd/attributes|qmgrd/overview)$` +
-		`|^POST /qmgrd/network$`)
+		`|^POST /qmgrd/network$|^GET /qmgrd/(export|changes)$`)
 )
 
 func TestEveryRouteChecksItsCaller(t *testing.T) {

@@ -36,10 +36,10 @@ func TestManualBackoutIsInTheChangeLog(t *testing.T) {
 	}
 }
 
-func TestChangesTraceAndDriftNeedAnAdministrator(t *testing.T) {
+func TestAuthorityOverTheQueueManagerOpensNeitherTraceNorDrift(t *testing.T) {
 	s := newServer(t)
 	qmgrtest.MustRun(t, s.opt.Manager, "mqm", "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('someone') AUTHADD(ALL)")
-	for path, method := range map[string]string{"changes": http.MethodGet, "trace": http.MethodPost, "drift": http.MethodPost} {
+	for path, method := range map[string]string{"trace": http.MethodPost, "drift": http.MethodPost} {
 		if w := request(s, false, method, "/qmgrd/"+path, "", ""); w.Code != http.StatusForbidden {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestExplainIsForAdministratorsAndChecksItsParameters(t *testing.T) {
+func TestExplainNeedsAuthorityAndChecksItsParameters(t *testing.T) {
 	s := newServer(t)
 	if w := request(s, false, "GET", "/qmgrd/explain?queue=Q", "", ""); w.Code == http.StatusOK {
 		t.Errorf("a user got %s", w.Body)

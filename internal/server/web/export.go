@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -40,7 +41,11 @@ func (s *Server) getExport(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	return s.export(out, exportOptions(q, all, mqOnly))
+	o := exportOptions(q, all, mqOnly)
+	if id := exchange.IdentityOf(r); !id.Admin {
+		o.Sees = executor.NewViewer(s.opt.Manager, id).Sees
+	}
+	return s.export(out, o)
 }
 
 func flag(v string) (bool, error) {

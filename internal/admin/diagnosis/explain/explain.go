@@ -25,6 +25,7 @@ type Request struct {
 	Body               []byte
 	Properties         []mqi.Property // those in Body, for hints
 	FollowsRoute       bool           // the caller adds the route
+	ReadOnly           bool           // the caller, who need not be User, is not an administrator
 }
 
 // Result is the answer of qmgrd explain.
@@ -252,7 +253,7 @@ func (x *explanation) addOutlook() {
 		if d.DeadLetter || seen[to] || len(seen) == maxOutlooks {
 			continue
 		}
-		if text := x.examiner.Outlook(d.Queue); text != "" && !described[d.Queue] {
+		if text := x.examiner.Outlook(d.Queue, !x.req.ReadOnly); text != "" && !described[d.Queue] {
 			x.add(outlook, "queue %s: %s", d.Queue, text)
 		}
 		seen[to], described[d.Queue] = true, true

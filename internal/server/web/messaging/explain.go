@@ -45,7 +45,7 @@ func (s *Service) serveExplanation(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	req.MD, req.Properties = *md, props
+	req.MD, req.Properties, req.ReadOnly = *md, props, !req.User.Admin
 	if user := q.Get("user"); user != "" {
 		req.User = *s.opt.Manager.Access().ContextIdentity(user)
 	}
