@@ -1,5 +1,5 @@
 // Package partnermark marks the commands and trigger messages that arrive from a partner without an identity: one whose user
-// neither MCAUSER nor a CHLAUTH record chose.
+// neither MCAUSER nor a CHLAUTH record chose. It also marks those that a restricted channel leaves as dead letters.
 //
 // The mark is in ApplIdentityData. As part of the identity context, it stays with a message on transmission and dead-letter queues, and
 // passes to its reports. So the check can be made where the message takes effect, whatever names and queue managers led there.
@@ -37,8 +37,8 @@ func Channel(md *mqi.MD) (name string, marked bool) {
 
 // Explain gives the cause and remedy of a refusal.
 func Explain(channel string) string {
-	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER. To allow it, authenticate the partner, "+
-		"and choose that channel's user with MCAUSER or a CHLAUTH record", channel)
+	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER, or whose user could not deliver it. To allow it, "+
+		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again", channel)
 }
 
 // Set marks a descriptor.

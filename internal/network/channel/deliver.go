@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // destination identifies an open queue. user is set with PUTAUT(CTX).
@@ -31,13 +32,19 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 	if clustered {
 		r.e.cluster.Arrived(m)
 	}
+	if r.onlyLooks(m) {
+		return r.passLook(ctx, m)
+	}
 	if m.MD.Format == route.Format {
-		return r.continueTrace(ctx, m, fast)
+		return r.continueTrace(ctx, m, fast, nil, func(h xmitq.Header, data []byte) mqi.RC {
+			_, err := r.put(ctx, &Message{h, data}, true)
+			return mover.Reason(err)
+		})
 	}
 	if isReturnedInquiry(m, r.e.qm.Name()) {
 		return r.deadLetter(ctx, m, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, fast) // its report option discards it
 	}
-	if r.user.NoMCAUser {
+	if r.user.NoMCAUser || !r.user.Admin && m.MD.Format == mqi.MQFMT_DEAD_LETTER_HEADER {
 		m.Body = partnermark.Apply(&m.MD, m.Body, r.name)
 	}
 	for retries := 0; ; {
@@ -78,6 +85,9 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		case mover.Full(why) && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
 			return nil
 		default:
+			if wasAuthorized := mover.Full(why) || why == mqi.MQRC_PUT_INHIBITED; !wasAuthorized && !r.user.Admin {
+				m.Body = partnermark.Apply(&m.MD, m.Body, r.name) // an administrator's retry must not run it
+			}
 			return r.deadLetter(ctx, m, why, fast)
 		}
 	}

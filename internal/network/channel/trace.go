@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/network/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -18,7 +19,7 @@ import (
 // unless its last hop is Forwarded. The message is never put on the target queue.
 func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error) {
 	model := descriptor("SYSTEM.DEFAULT.MODEL.QUEUE", "")
-	model.DynamicQName = tracer.ReplyPrefix + "*"
+	model.DynamicQName = lookonly.TraceReplies + "*"
 	replies, err := c.Open(ctx, model, mqi.MQOO_INPUT_EXCLUSIVE)
 	if err != nil {
 		return route.Trace{}, err
@@ -32,7 +33,7 @@ func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, w
 	if target.Topic != "" {
 		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, target.Topic
 	}
-	t := e.traceHop(ctx, c, od, mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, md, route.Trace{Budget: route.MaxBranches, Size: target.Size}, "")
+	t := e.traceHop(ctx, c, nil, od, mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, md, route.Trace{Budget: route.MaxBranches, Size: target.Size}, "")
 	id, start, reports := hex.EncodeToString(md.MsgID[:]), t.Hops, route.Reports{}
 	for deadline := e.clk.Now().Add(wait); ; {
 		var complete bool
@@ -55,12 +56,13 @@ func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, w
 }
 
 // traceHop adds this queue manager to a trace, and forwards the trace if the queue is remote.
-func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, via string) route.Trace {
+func (e *Engine) traceHop(ctx context.Context, c, own *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace,
+	via string) route.Trace {
 	hop := route.Hop{Channel: via}
 	if e.cluster != nil && od.ObjectType != mqi.MQOT_TOPIC {
 		hop.Notes = e.cluster.Explain(od.ObjectName, od.ObjectQMgrName)
 	}
-	t = tracer.Step(ctx, e.qm, c, od, options, md, t, hop)
+	t = tracer.Step(ctx, e.qm, c, own, od, options, md, t, hop)
 	if !t.Returning() && md.ApplOriginData == tracer.AdministratorOrigin {
 		e.addStalled(&t.Hops[len(t.Hops)-1])
 	}
@@ -88,23 +90,22 @@ func (e *Engine) addStalled(hop *route.Hop) {
 	}
 }
 
-// continueTrace handles a trace message that has arrived, and reports the route so far to its origin.
-func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) error {
+// continueTrace handles a trace message that has arrived, and reports the route so far to its origin. own is as for tracer.Step.
+func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool, own *qmgr.Conn, put func(xmitq.Header, []byte) mqi.RC) error {
 	t, err := route.Decode(m.Body)
 	if err != nil {
 		return r.deadLetter(ctx, m, mqi.MQRC_FORMAT_ERROR, fast)
 	}
 	od, options := r.openArguments(m)
-	t = r.e.traceHop(ctx, r.conn, od, options, m.MD, t, r.name)
-	why := tracer.Report(ctx, r.e.qm, m.MD, t, func(h xmitq.Header, data []byte) mqi.RC {
-		_, err := r.put(ctx, &Message{h, data}, true)
-		return mover.Reason(err)
-	})
+	t = r.e.traceHop(ctx, r.conn, own, od, options, m.MD, t, r.name)
+	why := tracer.Report(ctx, r.e.qm, m.MD, t, put)
 	if why != 0 {
 		remedy := "Define a route back to it"
 		switch why {
 		case mqi.MQRC_NOT_AUTHORIZED:
-			remedy = "If traces and inquiries are wanted, give this channel's user authority to put to the route back"
+			remedy = lookRemedy
+		case mqi.MQRC_Q_FULL:
+			remedy = "Repeat the trace when the backlog on the route back has moved"
 		case mqi.MQRC_STORAGE_NOT_AVAILABLE:
 			remedy = "Repeat the trace when the memory alarm has ended"
 		}

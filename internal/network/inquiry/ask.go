@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/network/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -18,11 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
-const (
-	commandQueue = "SYSTEM.ADMIN.COMMAND.QUEUE"
-	replyModel   = "SYSTEM.DEFAULT.MODEL.QUEUE"
-	replyName    = "AMQ.MQSC.*" // as for runmqsc -w, so that the same authority records apply
-)
+const replyModel = "SYSTEM.DEFAULT.MODEL.QUEUE"
 
 var errSilent = errors.New("no answer")
 
@@ -51,7 +49,7 @@ func (s *Service) tryAsk(ctx context.Context, id auth.Identity, request netview.
 	if err := request.Check(s.m.Name()); err != nil {
 		return answer, err
 	}
-	x := &exchange{m: s.m, to: mover.Destination{Queue: commandQueue, QMgr: request.Path[0]}, life: lifetime(request)}
+	x := &exchange{m: s.m, to: mover.Destination{Queue: lookonly.CommandQueue, QMgr: request.Path[0]}, life: lifetime(request)}
 	if err := s.checkRoute(ctx, id, x.to); err != nil {
 		return answer, err
 	}
@@ -61,7 +59,7 @@ func (s *Service) tryAsk(ctx context.Context, id auth.Identity, request netview.
 	}
 	defer x.c.Break()
 	model := mover.Destination{Queue: replyModel}.Descriptor()
-	model.DynamicQName = replyName
+	model.DynamicQName = lookonly.InquiryReplies + "*"
 	x.replies, err = x.c.Open(ctx, model, mqi.MQOO_INPUT_EXCLUSIVE)
 	if err != nil {
 		return answer, err
@@ -129,12 +127,14 @@ func (x *exchange) probe(ctx context.Context) error {
 	for {
 		_, data, err := x.receive(ctx)
 		if err != nil {
-			return fmt.Errorf("%w; check the channels in both directions, that %s has a route back, and the authority of the receivers' MCAUSER",
-				err, x.to.QMgr)
+			return fmt.Errorf("%w; check the channels in both directions, that %s has a route back, "+
+				"and that each receiver's MCAUSER has DSP on its queue manager", err, x.to.QMgr)
 		}
 		switch report, err := route.Decode(data); {
 		case err != nil:
 			return fmt.Errorf("%s does not answer as qmgrd does", x.to.QMgr)
+		case strings.Contains(report.Last().Error, mqi.RC(mqi.MQRC_NOT_AUTHORIZED).Name()):
+			return fmt.Errorf("the MCAUSER of channel %s on %s needs DSP on that queue manager", report.Last().Channel, report.Last().QMgr)
 		case report.Last().Error != "":
 			return fmt.Errorf("queue %s on %s cannot be reached: %s", report.Last().Queue, report.Last().QMgr, report.Last().Error)
 		case report.Last().HasRoom:

@@ -7,14 +7,15 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 const (
-	// Command is the PCF command of an inquiry. IBM MQ has none with this number.
-	Command = 29001
+	// Command is the PCF command of an inquiry.
+	Command = lookonly.InquiryCommand
 	// contentParameter is the byte string with a netview.Request or netview.Answer as JSON.
 	contentParameter = 29001
 

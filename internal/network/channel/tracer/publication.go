@@ -88,6 +88,7 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 				}
 			}
 			branch := *s
+			branch.useOwnAuthority()
 			branch.added = max(e.Bytes-mqi.MQXQH_CURRENT_LENGTH, 0)
 			digest := sha256.Sum256(fmt.Append(s.md.MsgID[:len(s.md.MsgID):len(s.md.MsgID)], i))
 			copy(branch.md.MsgID[:], digest[:])

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
@@ -13,30 +14,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// ReplyPrefix begins the name of the reply queue of dspmqrte.
-const ReplyPrefix = "AMQ.DSPMQRTE."
-
-// maxReturnExpiry limits the life of a report that is passed back, in tenths of a second.
-const maxReturnExpiry = 6000
-
 // isProbe reports whether a trace message comes from qmgrd network, or from anything else but dspmqrte.
-func isProbe(md *mqi.MD) bool { return !strings.HasPrefix(md.ReplyToQ, ReplyPrefix) }
-
-// transient keeps a report that is passed back from staying on any queue, whatever its sender has asked for.
-func transient(md mqi.MD) mqi.MD {
-	md.Persistence, md.Report = mqi.MQPER_NOT_PERSISTENT, mqi.MQRO_DISCARD_MSG
-	if md.Expiry <= 0 || md.Expiry > maxReturnExpiry {
-		md.Expiry = maxReturnExpiry
-	}
-	return md
-}
+func isProbe(md *mqi.MD) bool { return !strings.HasPrefix(md.ReplyToQ, lookonly.TraceReplies) }
 
 // Report sends the report on a trace message to its origin. If no route leads there, a report for dspmqrte goes to the queue manager
 // that the trace came from, which does the same. put checks the authority of the channel or agent.
 func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put func(xmitq.Header, []byte) mqi.RC) mqi.RC {
 	md.Format, md.MsgType = "", mqi.MQMT_REPLY
 	if t.Returning() {
-		md = transient(md)
+		md = lookonly.Transient(md)
 	}
 	direct := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: md.ReplyToQMgr, MD: md}
 	forDspmqrte := md.ApplOriginData == AdministratorOrigin && !isProbe(&md)
@@ -50,7 +36,7 @@ func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put 
 		return 0
 	case forDspmqrte && rc != 0 && len(t.Passed) > 0:
 		previous, returning := t.Back()
-		back := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: previous, MD: transient(md)}
+		back := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: previous, MD: lookonly.Transient(md)}
 		back.MD.Format = route.Format
 		if previous != m.Name() && previous != md.ReplyToQMgr {
 			rc = put(back, returning.Encode())

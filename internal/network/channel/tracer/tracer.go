@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
@@ -24,7 +25,7 @@ const AdministratorOrigin = "QDTR"
 type step struct {
 	ctx           context.Context
 	m             *qmgr.Manager
-	c             *qmgr.Conn
+	c, own        *qmgr.Conn
 	options       int32
 	alternateUser string
 	md            mqi.MD
@@ -34,16 +35,29 @@ type step struct {
 
 // Step completes hop with what the queue or topic resolves to, and adds it to the trace. It forwards the trace if the queue
 // is remote, and follows each copy of a publication. A returning report stays as it is.
-func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, hop route.Hop) route.Trace {
+//
+// c has the authority with which the real message would be put. own, if it is not nil, has the queue manager's, for what c would not put:
+// the copies of a publication, and the inquiry that follows a probe.
+func Step(ctx context.Context, m *qmgr.Manager, c, own *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace,
+	hop route.Hop) route.Trace {
 	if t.Returning() {
 		return t
 	}
-	s := &step{ctx, m, c, options, od.AlternateUserID, md, 0, new(maxPadding)}
+	s := &step{ctx, m, c, own, options, od.AlternateUserID, md, 0, new(maxPadding)}
+	if isProbe(&md) && od.ObjectName == lookonly.CommandQueue {
+		s.useOwnAuthority()
+	}
 	if od.ObjectType == mqi.MQOT_TOPIC { // an open would create the topic
 		hop.QMgr = m.Name()
 		return t.With(s.publish(od, t, hop))
 	}
 	return t.With(s.run(od, t, hop))
+}
+
+func (s *step) useOwnAuthority() {
+	if s.own != nil {
+		s.c, s.options, s.alternateUser = s.own, s.options&^mqi.MQOO_ALTERNATE_USER_AUTHORITY, ""
+	}
 }
 
 func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
@@ -24,7 +25,7 @@ func TestOnlyAnAdministratorsTraceNamesSubscriptions(t *testing.T) {
 	for origin, copies := range map[string]int{AdministratorOrigin: 1, "": 0} {
 		od, md := mqi.DefaultOD(), mqi.DefaultMD()
 		od.ObjectName, md.ApplOriginData = "A", origin
-		hops := Step(t.Context(), m, c, &od, mqi.MQOO_OUTPUT, md, route.Trace{}, route.Hop{}).Hops
+		hops := Step(t.Context(), m, c, nil, &od, mqi.MQOO_OUTPUT, md, route.Trace{}, route.Hop{}).Hops
 		if len(hops) != 1 || len(hops[0].Copies) != copies || hops[0].Error != "" {
 			t.Errorf("origin %q: %+v", origin, hops)
 		}
@@ -36,13 +37,14 @@ func TestReportThatIsPassedBackCannotStayOnAQueue(t *testing.T) {
 	qmgrtest.MustRun(t, m, "root", "DEFINE QLOCAL(NEAR) USAGE(XMITQ)")
 	fresh := route.Trace{Passed: []string{"NEAR", "NEAR"}}.With(route.Hop{})
 	_, returning := fresh.Back()
+	const tenMinutes = 6000
 	for _, c := range []struct {
 		trace  route.Trace
 		origin string
 		expiry int32
-	}{{fresh, "FAR", mqi.MQEI_UNLIMITED}, {returning, "FAR", maxReturnExpiry + 1}, {returning, "NEAR", mqi.MQEI_UNLIMITED}} {
+	}{{fresh, "FAR", mqi.MQEI_UNLIMITED}, {returning, "FAR", tenMinutes + 1}, {returning, "NEAR", mqi.MQEI_UNLIMITED}} {
 		md := mqi.DefaultMD()
-		md.ApplOriginData, md.ReplyToQ, md.ReplyToQMgr = AdministratorOrigin, ReplyPrefix+"X", c.origin
+		md.ApplOriginData, md.ReplyToQ, md.ReplyToQMgr = AdministratorOrigin, lookonly.TraceReplies+"X", c.origin
 		md.Persistence, md.Report, md.Expiry = mqi.MQPER_PERSISTENT, mqi.MQRO_COA, c.expiry
 		var sent xmitq.Header
 		Report(t.Context(), m, md, c.trace, func(h xmitq.Header, _ []byte) mqi.RC {
@@ -50,7 +52,7 @@ func TestReportThatIsPassedBackCannotStayOnAQueue(t *testing.T) {
 			return 0
 		})
 		if sent.RemoteQMgrName != "NEAR" || sent.MD.Persistence != mqi.MQPER_NOT_PERSISTENT || sent.MD.Report != mqi.MQRO_DISCARD_MSG ||
-			sent.MD.Expiry != maxReturnExpiry {
+			sent.MD.Expiry != tenMinutes {
 			t.Errorf("%+v was sent as %+v", c, sent)
 		}
 	}

@@ -132,7 +132,7 @@ func (b *batch) continueTrace(ctx context.Context, h xmitq.Header, body []byte) 
 	if err != nil {
 		return mqi.MQRC_FORMAT_ERROR
 	}
-	t = tracer.Step(ctx, b.manager, b.conn, destination(&h).Descriptor(), mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, h.MD, t,
+	t = tracer.Step(ctx, b.manager, b.conn, nil, destination(&h).Descriptor(), mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, h.MD, t,
 		traceroute.Hop{Notes: []string{"reached by intra-group queuing"}})
 	return tracer.Report(ctx, b.manager, h.MD, t, func(report xmitq.Header, data []byte) mqi.RC {
 		if rc := b.refusal(&report); rc != 0 {

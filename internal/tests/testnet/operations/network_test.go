@@ -205,14 +205,15 @@ func TestEachHopChecksTheCallersAuthority(t *testing.T) {
 		// An administrator gets no further than the channel's user.
 		low.MQSC("ALTER CHANNEL(MID.LOW) CHLTYPE(RCVR) MCAUSER('viewer')")
 		set(low, manager, "AUTHADD", "INQ,SETALL")
+		set(low, manager, "AUTHRMV", "DSP")
 		set(low, queue("MID"), "AUTHADD", "SETALL")
 		set(low, queue("SYSTEM.INTER.QMGR.*"), "AUTHADD", "PUT,SETALL")
 		low.Restart()
-		top.WaitNetwork("LOW  UNKNOWN", "SYSTEM.ADMIN.COMMAND.QUEUE on LOW cannot be reached: reason 2035")
+		top.WaitNetwork("LOW  UNKNOWN", "the MCAUSER of channel MID.LOW on LOW needs DSP")
 		set(low, queue("MID"), "AUTHRMV", "PUT,SETALL")
 		low.Restart()
 		top.WaitNetwork("LOW  UNKNOWN", "MCAUSER")
-		low.WaitLog("AMQ9599W", "give this channel's user authority")
+		low.WaitLog("AMQ9599W", "give this channel's user DSP authority")
 		low.WaitDepth("DLQ", 0)
 	})
 }
