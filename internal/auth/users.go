@@ -37,6 +37,9 @@ const (
 // usersHead is the first line of a users file.
 const usersHead = "# qmgrd users: name:hash:groups - managed by qmgrd user; passwords are hashed"
 
+// deletedPrefix begins the line of a deleted user. Earlier releases read it as a comment.
+const deletedPrefix = "# deleted: "
+
 // User is one line of the users file.
 type User struct {
 	Name   string
@@ -47,18 +50,22 @@ type User struct {
 // Users is the password file of a queue manager. The table does not change once it is in use; Check may be called by many.
 type Users struct {
 	byName  map[string]*User
+	deleted map[string]bool // their authority records may remain, so no client may assert them
 	checker *checker
 }
 
 // NewUsers makes an empty table.
-func NewUsers() *Users { return &Users{byName: map[string]*User{}, checker: newChecker()} }
+func NewUsers() *Users {
+	return &Users{byName: map[string]*User{}, deleted: map[string]bool{}, checker: newChecker()}
+}
 
 // Succeed prepares a table to replace another: the two share the limit on hashes, and unchanged passwords stay cached.
 func (u *Users) Succeed(previous *Users) { u.checker = previous.checker }
 
 // Equal reports whether two tables have the same users, passwords and groups.
 func (u *Users) Equal(other *Users) bool {
-	return maps.EqualFunc(u.byName, other.byName, func(a, b *User) bool { return a.Version() == b.Version() })
+	return maps.Equal(u.deleted, other.deleted) &&
+		maps.EqualFunc(u.byName, other.byName, func(a, b *User) bool { return a.Version() == b.Version() })
 }
 
 // ParseUsers reads a users file.
@@ -66,6 +73,9 @@ func ParseUsers(file []byte) (*Users, error) {
 	u := NewUsers()
 	for i, line := range bytes.Split(file, []byte("\n")) {
 		text := strings.TrimSpace(string(line))
+		if name, isDeleted := strings.CutPrefix(text, deletedPrefix); isDeleted {
+			u.deleted[name] = true
+		}
 		if text == "" || text[0] == '#' {
 			continue
 		}
@@ -90,6 +100,11 @@ func (u *Users) Format() []byte {
 	fmt.Fprintln(&b, usersHead)
 	for _, w := range u.List() {
 		fmt.Fprintf(&b, "%s:%s:%s\n", w.Name, w.hash, strings.Join(w.Groups, ","))
+	}
+	for _, name := range slices.Sorted(maps.Keys(u.deleted)) {
+		if u.WasDeleted(name) {
+			fmt.Fprintln(&b, deletedPrefix+name)
+		}
 	}
 	return b.Bytes()
 }
@@ -151,9 +166,15 @@ func (u *Users) set(name, password string, groups []string, minLength int) error
 // Delete removes a user; false when there is none. Not on a table in use.
 func (u *Users) Delete(name string) bool {
 	_, ok := u.byName[name]
-	delete(u.byName, name)
+	if ok {
+		delete(u.byName, name)
+		u.deleted[name] = true
+	}
 	return ok
 }
+
+// WasDeleted reports whether a user has been deleted, and not added again.
+func (u *Users) WasDeleted(name string) bool { return u.deleted[name] && u.byName[name] == nil }
 
 // Find returns a user.
 func (u *Users) Find(name string) (User, bool) {

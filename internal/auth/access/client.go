@@ -166,6 +166,10 @@ func checkAssertedUser(ctx context.Context, conn *loginSources, at *auth.Attempt
 		o.Refused = auth.StagePassword
 		o.Why = source + " has the asserted user, so the client must give that user's password, " +
 			"or get its user from the channel's MCAUSER or a CHLAUTH record with USERSRC(MAP)"
+	case conn.Users.WasDeleted(o.User) && !(at.Given && at.Who == o.User):
+		o.Refused = auth.StagePassword
+		o.Why = "the asserted user was deleted from the password file; add it again, " +
+			"or choose the client's user with the channel's MCAUSER or a CHLAUTH record with USERSRC(MAP)"
 	}
 }
 

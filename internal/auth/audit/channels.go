@@ -177,7 +177,7 @@ func (c *checker) needsPassword(user string) bool {
 		return slices.Contains(c.Users.Spellings(auth.Group, group), group) && !c.SystemGroup(group)
 	}
 	_, found := c.Users.Find(user)
-	return found
+	return found || c.Users.WasDeleted(user)
 }
 
 func (c *checker) assertableUsers(rules []auth.Rule) []string {

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/client"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
@@ -59,6 +61,24 @@ REFRESH SECURITY`, c.mqsc)
 		}
 	}
 	r.WaitLog("the password file has the asserted user", needsItsPassword)
+}
+
+func TestDeletedUserCannotBeAsserted(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.addUser("clerk")
+	r.grant("PRINCIPAL('clerk')")
+	check(t, qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { u.Delete("clerk"); return nil }))
+	r.MQSC("ALTER CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER(' ')\nALTER AUTHINFO(FILE) AUTHTYPE(IDPWOS) CHCKCLNT(REQDADM)\nALTER QMGR CONNAUTH(FILE)")
+	r.addUser("other") // rewrites the file
+	if err := r.asserting("clerk", ""); !errors.Is(err, client.NotAuthorized) {
+		t.Errorf("got %v", err)
+	}
+	r.WaitLog("was deleted from the password file", "MCAUSER")
+	lacks(t, r.findings(), "clerk")
+	r.addUser("clerk")
+	check(t, r.asserting("clerk", "clerk"))
+	lacks(t, r.read("users"), "deleted")
 }
 
 func TestCheckReportsOnlyUsersWhoCanBeAsserted(t *testing.T) {

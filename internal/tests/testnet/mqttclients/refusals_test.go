@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -75,6 +76,12 @@ REFRESH SECURITY TYPE(CONNAUTH)`},
 		mqsc: "SET CHLAUTH(CH) TYPE(BLOCKUSER) USERLIST('nobody')"},
 	{name: "asserted user with a password", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "device"},
 		prepare: func(s *server) { s.requirePasswords(auth.CheckAdmins, "device") }},
+	{name: "asserted user who was deleted", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "device"},
+		prepare: func(s *server) {
+			s.requirePasswords(auth.CheckAdmins, "device")
+			must(s.t, qmdir.EditUsers(s.DataDir, s.Name, func(table *auth.Users) error { table.Delete("device"); return nil }))
+			s.MQSC("REFRESH SECURITY")
+		}},
 	{name: "lost SUB", only: "MQTT", prepare: leaveSession, client: hello{durable: true},
 		mqsc: "SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('device') AUTHRMV(SUB)"},
 	{name: "queue of the session in use", only: "MQTT", client: hello{durable: true}, prepare: func(s *server) {
