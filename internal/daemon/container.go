@@ -32,6 +32,12 @@ func (e startupExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pendi
 			e.startup.yieldPort(ctx, listener)
 		}
 	}
+	if c.Verb == "DELETE" && c.Object == "LISTENER" && runsOn(c, e.startup.opt.Name) {
+		err := e.startup.stopEarlyListener(ctx, c.Name)
+		if err != nil {
+			e.startup.log.Warn().Err(err).Msgf("listener %s cannot be stopped for its deletion", c.Name)
+		}
+	}
 	e.startup.noteTestSecurity(c)
 	return e.Executor.Submit(ctx, c)
 }

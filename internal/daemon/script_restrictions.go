@@ -56,15 +56,22 @@ func lacksRestriction(src *mqsc.Source, r *attr.Reply, qm string, exists func(ob
 		return anyBut("NONE")(command.ParamOf(c, "AUTHRMV")) || command.ParamOf(c, "AUTHADD") == "NONE"
 	case "DELETE AUTHREC":
 		return true
-	case "DELETE CHANNEL", "STOP CHANNEL":
-		return exists(objdef.ClassChannel, c.Name)
+	case "DELETE CHANNEL", "STOP CHANNEL", "DELETE LISTENER", "STOP LISTENER":
+		return exists(objdef.Class(c.Object), c.Name)
 	case "ALTER CHANNEL": // hardening scripts name supplied channels that may not exist; any other missing name may be mistyped
 		isAbsentSystemChannel := strings.HasPrefix(c.Name, "SYSTEM.") && !exists(objdef.ClassChannel, c.Name)
 		return !isAbsentSystemChannel && setsRestriction(c)
 	case "DEFINE CHANNEL", "DEFINE LISTENER": // one that is missing admits nobody
-		return exists(objdef.ClassOf(c.Kind), c.Name) && setsRestriction(c)
+		return exists(objdef.ClassOf(c.Kind), c.Name) && (setsRestriction(c) || replacesByCopy(c))
+	case "DEFINE AUTHINFO":
+		return setsRestriction(c) || exists(objdef.ClassAuthinfo, c.Name) && replacesByCopy(c)
 	}
 	return (c.Verb == "DEFINE" || c.Verb == "ALTER") && setsRestriction(c)
+}
+
+// replacesByCopy reports whether a definition takes its values from another object, which may have any restriction.
+func replacesByCopy(c *attr.Command) bool {
+	return c.Has("LIKE") && command.Yes(c, "REPLACE") && command.ParamOf(c, "CHLTYPE") != "CLNTCONN"
 }
 
 func setsRestriction(c *attr.Command) bool {

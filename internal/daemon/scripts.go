@@ -37,6 +37,7 @@ type startup struct {
 	dev        *dev // nil without --dev
 	deferred   []deferredCommand
 	configured atomic.Bool // the scripts have run, including their deferred commands
+	early      []earlyListener
 }
 
 // markConfigured follows the last command of the scripts. From then on NPMCLASS(NORMAL) applies to restored messages too.
@@ -68,7 +69,7 @@ func (up *startup) runScripts(ctx context.Context) error {
 		return up.resetDefaults(ctx)
 	}
 	auto := up.automaticScripts(&up.cfg)
-	early := up.earlyListeners()
+	up.early = up.earlyListeners()
 	var explicit []string
 	for _, place := range up.opt.Scripts {
 		files, _ := config.FilesIn(place, ".mqsc") // an error is reported below
@@ -92,7 +93,7 @@ func (up *startup) runScripts(ctx context.Context) error {
 			}
 		}
 	}
-	if err := up.moveListeners(ctx, early); err != nil {
+	if err := up.moveListeners(ctx); err != nil {
 		return err
 	}
 	return up.settleListeners(ctx)
