@@ -126,7 +126,7 @@ func (c *startCheck) trySecretUsers(serving *readiness.Serving) error {
 	return nil
 }
 
-// tryKeys reads the key repository, and the files that verify tokens.
+// tryKeys reads the key repository, and the files that verify tokens and logins.
 func (c *startCheck) tryKeys(want readiness.Keys) error {
 	keys := &tlsconfig.Keys{Log: new(zerolog.Nop()), Home: c.dir, PasswordFile: c.next.KeyPasswordFile, Password: func() string {
 		stored, _ := auth.RecoverSecret(want.Password) // the active instance warns of a hash
@@ -140,6 +140,9 @@ func (c *startCheck) tryKeys(want readiness.Keys) error {
 	}
 	if err := loadWantedKeys(keys, want); err != nil {
 		return fmt.Errorf("SSLKEYR(%s): %w", want.Place, err)
+	}
+	if err := loadLoginIssuers(keys, c.dir, c.next.ClientCAFile, ""); err != nil {
+		return err
 	}
 	for _, issuer := range c.next.Issuers {
 		if err := issuer.CheckKeyFile(); err != nil && issuer.Check() == nil { // a faulty stanza is not about this machine

@@ -143,13 +143,20 @@ func (s *security) loadKeys() (warnings []string, err error) {
 
 // loadLoginIssuers only warns of an unusable ClientCAFile, because channels do not depend on it.
 func (s *security) loadLoginIssuers() (warnings []string) {
-	if s.cfg.ClientCAFile == "" {
+	place, _ := s.qm.KeyRepository()
+	if err := loadLoginIssuers(s.keys, s.dir, s.cfg.ClientCAFile, place); err != nil {
+		return []string{fmt.Sprintf("no certificate can log in over HTTPS: %v; correct it, and run %s", err, refreshKeys)}
+	}
+	return nil
+}
+
+// loadLoginIssuers reads ClientCAFile, if it is set, into keys that were loaded from place.
+func loadLoginIssuers(keys *tlsconfig.Keys, dir, file, place string) error {
+	if file == "" {
 		return nil
 	}
-	place, _ := s.qm.KeyRepository()
-	if err := s.keys.LoadLoginIssuers(config.RelativeTo(s.dir, s.cfg.ClientCAFile), place); err != nil {
-		return []string{fmt.Sprintf("no certificate can log in over HTTPS: ClientCAFile in qm.ini: %v; correct it, and run %s",
-			err, refreshKeys)}
+	if err := keys.LoadLoginIssuers(config.RelativeTo(dir, file), place); err != nil {
+		return fmt.Errorf("ClientCAFile in qm.ini: %w", err)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -52,6 +53,18 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 		return nil, fmt.Errorf("the store of %s has no queue manager definition", qm)
 	}
 	return d.securityFindings(in, users), nil
+}
+
+// IssuerWarnings says which token issuers in the qm.ini of a queue manager cannot be used.
+func IssuerWarnings(dataDir, qm string) (warnings []string) {
+	cfg, err := config.Read(paths.Dir(dataDir, qm))
+	if err != nil {
+		return []string{"the token issuers were not checked: " + err.Error()}
+	}
+	for _, f := range issuerFindings(cfg.Issuers) {
+		warnings = append(warnings, f.Text)
+	}
+	return warnings
 }
 
 // storedDefinitions locks the directory, which may create files and must therefore be done by its owner.
@@ -208,6 +221,9 @@ func (s *security) keyFindings(in audit.Input) (list []audit.Finding) {
 	if s.cfg.NativeHA.GroupTrusts(s.dir, place) {
 		list = append(list, finding("channels share their key directory with the recovery link, which gives the data to every certificate in its trust store",
 			"give KeyRepository in the NativeHALocalInstance stanza a directory of its own, and restart"))
+	}
+	if err := loadLoginIssuers(stored, s.dir, s.cfg.ClientCAFile, place); err != nil {
+		list = append(list, finding("no certificate can log in over HTTPS: "+err.Error(), "correct the file", refreshKeys))
 	}
 	list = append(list, choiceFindings(stored, in.Definitions)...)
 	if !s.cfg.AnyKeyUsage { // otherwise the administrator has chosen such certificates
