@@ -265,7 +265,9 @@ func (c *checker) checkPartners(d *objdef.Def) {
 			} else {
 				fix = append(fix, alter(d, anyTLS+" SSLCAUTH(REQUIRED)"))
 			}
-			if user == "" {
+			if d.Get("CHLTYPE") == "SVR" { // it only sends
+				authority = "authority to take the messages of its transmission queue"
+			} else if user == "" {
 				authority = "authority to display everything, and to put to any queue but an initiation queue"
 			}
 			access = append(access, fmt.Sprintf("%s from %s as %s, with %s", who, from.name, cmp.Or(user, "a blank MCAUSER"), authority))
