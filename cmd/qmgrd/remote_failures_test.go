@@ -140,7 +140,7 @@ func TestBrokenLinkEndsAWaitingCommand(t *testing.T) {
 	r.furnish()
 	for _, c := range []struct{ line, input, begun, outcome string }{
 		{"runmqsc @ops", "CLEAR QLOCAL(WORK)\n", "AMQ8022I", "commands without a reply may have run"},
-		{"qmgrd put @ops WORK --json", "a\n", "messageId", "(accepted before the error: 1 message); later messages may have been put too"},
+		{"qmgrd put @ops WORK --json", "a\n", "messageId", "(accepted before the error: 1 message)\n"},
 		{"qmgrd get @ops ORDERS --wait 3600", "", "second", "only messages that were printed have been removed"},
 		{"qmgrd subscribe @ops prices/tea", "", "3.50", "only messages that were printed have been removed"},
 		{"qmgrd trace @ops", "", "Tracing", "nothing was changed"},

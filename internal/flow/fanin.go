@@ -151,7 +151,7 @@ func outcomeMessage(o *aggr.Outcome) *esql.Node {
 	root := message.NewRoot()
 	root.First().AppendValue("ReplyIdentifier", idValue(o.ReplyID))
 	root.First().AppendValue("Persistence", esql.Bool(o.Persistent() || len(o.Replies) == 0))
-	body := message.AddPart(root, "ComIbmAggregateReplyBody")
+	body := message.AddPart(root, message.AggregateBody)
 	for _, reply := range o.Replies {
 		reply.MD.Expiry = mqi.MQEI_UNLIMITED
 		body.Append(replyTree(reply)).Name = reply.Folder

@@ -57,6 +57,9 @@ func AddBody(root *esql.Node, domain string, data []byte, o esql.ParseOptions) e
 	return bodies.Body(root, domain, data, o)
 }
 
+// AggregateBody holds the replies of an aggregation. It cannot be written, so any other body replaces it.
+const AggregateBody = "ComIbmAggregateReplyBody"
+
 // parts are the children of a message tree by role.
 type parts struct {
 	properties, md, body *esql.Node
@@ -75,7 +78,8 @@ func split(root *esql.Node) (p parts, err error) {
 		case strings.HasPrefix(n.Name, "HTTP") && strings.HasSuffix(n.Name, "Header"):
 		case isHeader(n.Name):
 			p.headers = append(p.headers, n)
-		case p.body != nil:
+		case n.Name == AggregateBody && p.body != nil:
+		case p.body != nil && p.body.Name != AggregateBody:
 			err = fmt.Errorf("the message has both %s and %s; it can have one body, and MQMD, MQRFH2 and MQDLH headers", p.body.Name, n.Name)
 		default:
 			p.body = n

@@ -70,6 +70,7 @@ func TestChangesReachTheMessage(t *testing.T) {
 		"SET OutputRoot.Properties.Persistence = FALSE;":  func(m Message) bool { return m.MD.Persistence == 0 },
 		"SET OutputRoot.MQMD.CorrelId = X'01';":           func(m Message) bool { return m.MD.CorrelID == mqi.ID{1} },
 		"SET OutputRoot.MQRFH2 = NULL;":                   func(m Message) bool { return m.MD.Format == mqi.MQFMT_STRING && m.MD.CodedCharSetID == 1208 },
+		"SET OutputRoot.ComIbmAggregateReplyBody.a = 1;":  hasSuffix("</a>"),
 		"SET OutputRoot.Properties.CodedCharSetId = 500;": hasSuffix("\x4c\x81\x6e\x51\x4c\x61\x81\x6e"),
 		"SET OutputRoot.MQRFH2.usr.m = InputRoot.MQRFH2.usr.n || '!';": func(m Message) bool {
 			p, _, err := mqi.SplitProps(&m.MD, m.Data, true)
@@ -79,6 +80,13 @@ func TestChangesReachTheMessage(t *testing.T) {
 		if m, err := transform(t, statements); err != nil || !ok(m) {
 			t.Errorf("%s\ngave %+v, %q, %v", statements, m.MD, m.Data, err)
 		}
+	}
+}
+
+func TestNewBodyReplacesAnAggregate(t *testing.T) {
+	m, err := transform(t, "SET OutputRoot.XMLNSC = NULL; SET OutputRoot.ComIbmAggregateReplyBody.a = 1; SET Out.b = 2;")
+	if err != nil || !strings.HasSuffix(string(m.Data), "<b>2</b>") {
+		t.Errorf("%q, %v", m.Data, err)
 	}
 }
 

@@ -32,15 +32,16 @@ func TestTheClientPutsAndGetsMessages(t *testing.T) {
 	check(t, err)
 	check(t, replies.Each(func([]byte) error { return nil }))
 	for i, want := range []int{1, 1, 0} {
-		n, err := client.Get(t.Context(), api.GetRequest{Queue: "A", Browse: i == 0, Properties: true}, func(line []byte, m *api.Message) error {
+		request := api.GetRequest{Queue: "A", Browse: i == 0, Properties: true}
+		n, err := client.Get(t.Context(), request, api.ReceiverFunc(func(line []byte, m *api.Message) error {
 			got := fmt.Sprintln(m.Persistence, m.Priority, m.ReplyToQmgr, m.PutApplName, m.Properties["a"], m.Data())
 			if got != "1 7 QM2 test b [255 0]\n" {
 				t.Errorf("%s", line)
 			}
 			return nil
-		})
-		if n != want || err != nil {
-			t.Errorf("call %d returned %d messages and %v", i, n, err)
+		}))
+		if n.Received != want || err != nil {
+			t.Errorf("call %d returned %+v and %v", i, n, err)
 		}
 	}
 	_, err = client.Get(t.Context(), api.GetRequest{Queue: "NONE"}, nil)

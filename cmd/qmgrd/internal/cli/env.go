@@ -20,6 +20,7 @@ type Env struct {
 
 	owner    string // the user that root has become; see ActAsOwner
 	terminal *bool  // whether Stdout is one; see PrintsToTerminal
+	reader   *error // the result of AwaitReader
 }
 
 // ActAsOwner is called by every command before it writes to a queue manager's directory. qm is empty for one that does not exist yet.

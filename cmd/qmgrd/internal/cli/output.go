@@ -106,7 +106,10 @@ func (w escapingWriter) Write(p []byte) (int, error) {
 }
 
 // PrintJSON prints a value without the control characters that JSON allows in strings.
-func (e *Env) PrintJSON(v any, indent string) error {
+func (e *Env) PrintJSON(v any, indent string) error { return WriteJSON(e.Stdout, v, indent) }
+
+// WriteJSON is PrintJSON for any writer.
+func WriteJSON(w io.Writer, v any, indent string) error {
 	var b bytes.Buffer
 	out := json.NewEncoder(&b)
 	out.SetEscapeHTML(false)
@@ -114,7 +117,7 @@ func (e *Env) PrintJSON(v any, indent string) error {
 	if err := out.Encode(v); err != nil {
 		return err
 	}
-	_, err := io.WriteString(e.Stdout, textfile.EscapeJSON(b.String()))
+	_, err := io.WriteString(w, textfile.EscapeJSON(b.String()))
 	return err
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // printDecoded prints a message for browse --decode.
-func printDecoded(e *cli.Env, m *api.Message, body []byte, asJSON bool) error {
+func printDecoded(w io.Writer, m *api.Message, asJSON bool) error {
 	fields := append(decode.Fields{{Name: "Message", Value: decode.Fields{
 		{Name: "MsgId", Value: strings.ToUpper(m.MessageID)}, {Name: "CorrelId", Value: strings.ToUpper(m.CorrelationID)},
 		{Name: "Format", Value: strings.TrimSpace(m.Format)}, {Name: "PutApplName", Value: m.PutApplName},
@@ -29,11 +29,11 @@ func printDecoded(e *cli.Env, m *api.Message, body []byte, asJSON bool) error {
 		{Name: "UserIdentifier", Value: m.UserIdentifier}, {Name: "Expiry", Value: int64(m.Expiry)}, {Name: "Priority", Value: int64(m.Priority)},
 		{Name: "Persistence", Value: decode.Constant{Name: mqi.Name("MQPER", m.Persistence), Value: m.Persistence}},
 		{Name: "ReplyToQ", Value: m.ReplyToQueue}, {Name: "ReplyToQMgr", Value: m.ReplyToQmgr},
-	}}}, decode.Message(m.Format, m.Coding(), body)...)
+	}}}, decode.Message(m.Format, m.Coding(), m.Data())...)
 	if asJSON {
-		return e.PrintJSON(fields, "")
+		return cli.WriteJSON(w, fields, "")
 	}
-	_, err := fmt.Fprintln(e.Stdout, fields.Text())
+	_, err := fmt.Fprintln(w, fields.Text())
 	return err
 }
 
@@ -92,12 +92,15 @@ func (r *recordReader) read(e *cli.Env, queues []string, show func(queue string,
 		go func() {
 			request := r.request
 			request.Queue = queue
-			_, err := cl.Get(ctx, request, func(_ []byte, m *api.Message) error {
+			_, err := cl.Get(ctx, request, api.ReceiverFunc(func(_ []byte, m *api.Message) error {
 				body := m.Data()
 				turn <- struct{}{}
 				defer func() { <-turn }()
-				return show(queue, m, body)
-			})
+				if err := show(queue, m, body); err != nil || request.Browse {
+					return err
+				}
+				return e.AwaitReader(0)
+			}))
 			results <- err
 		}()
 	}

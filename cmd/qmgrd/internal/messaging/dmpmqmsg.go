@@ -316,6 +316,9 @@ func (d *messageDump) commit() (err error) {
 	if err == nil && d.syncOutput != nil {
 		err = d.syncOutput()
 	}
+	if err == nil && d.outputFile == "stdout" && d.Has("-I") {
+		err = d.AwaitReader(0)
+	}
 	for _, conn := range slices.Backward(d.conns) {
 		if err == nil {
 			err = conn.Commit(d.Ctx)

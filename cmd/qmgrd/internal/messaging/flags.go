@@ -32,9 +32,8 @@ type messageFlags struct {
 	format     string
 	properties []string
 
-	message     *string // replaces standard input
-	removesFrom string  // the queue or durable subscription whose messages are taken
-	showsTopic  bool    // before the body of each publication
+	message    *string // replaces standard input
+	showsTopic bool    // before the body of each publication
 
 	switchBefore map[int]string // the flag without a value that directly precedes an argument, by the argument's index
 }
@@ -119,6 +118,11 @@ func (f *messageFlags) rawFlag(c *cobra.Command) {
 
 // converts reports whether bodies are printed for reading: without properties, and on a terminal in UTF-8.
 func (f *messageFlags) converts() bool { return !f.file && !f.raw }
+
+// separatesProperties reports whether the properties are taken out of the data.
+func (f *messageFlags) separatesProperties(r *remoteFlags) bool {
+	return !f.decode && (f.converts() || f.json && r.on())
+}
 
 // sendsText reports whether put and publish use the format MQSTR.
 func (f *messageFlags) sendsText() bool {

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -32,23 +31,19 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if err := errors.Join(f.check(c), r.check()); err != nil {
 				return err
 			}
-			if !browse {
-				f.removesFrom = args[1]
-			}
-			if r.on() {
-				return remoteGet(e, &r, args[0], args[1], browse, f)
-			}
-			request := api.GetRequest{Queue: args[1], Browse: browse, Properties: f.converts() && !f.decode,
-				CorrelID: f.correlID, Count: f.count, WaitMillis: int64(f.wait * 1000)}
-			cl, err := cli.ClientOf(c, args[0])
+			p, err := r.open(e, c, args[0])
 			if err != nil {
 				return err
 			}
-			n, err := cl.Get(e.Ctx, request, func(line []byte, m *api.Message) error { return printMessage(e, line, m, f) })
+			request := api.GetRequest{Queue: args[1], Browse: browse, CorrelID: f.correlID, Count: f.count,
+				Properties: f.separatesProperties(&r), WaitMillis: int64(f.wait * 1000)}
+			n, err := take(e, p, request, f.layout(e))
 			if err != nil {
-				return withOtherCase(e, cl, args[1], err)
+				return err
 			}
-			announceRemoved(e, n, f.removesFrom)
+			if !browse {
+				announceRemoved(e, n, args[1])
+			}
 			if n == 0 && f.count == 0 && e.PrintsToTerminal() {
 				e.Hint("No message is available on %s.", args[1])
 			}
@@ -72,39 +67,11 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 	return c
 }
 
-func printMessage(e *cli.Env, line []byte, m *api.Message, f messageFlags) error {
-	if f.json && !f.decode {
-		_, err := fmt.Fprintf(e.MessageOutput(true), "%s\n", line)
-		return err
+// take prints messages, and closes the port. If the connection breaks, the error names the messages that are in doubt.
+func take(e *cli.Env, p port, r api.GetRequest, l layout) (int, error) {
+	taken, err := p.Take(r, newPrinter(e, l, !r.Browse))
+	if interrupted(err) && !r.Browse && taken.Removed < taken.Received {
+		err = fmt.Errorf("%w; %s of the output may be delivered again", err, numbered(taken.Removed+1, taken.Received))
 	}
-	b := m.Data()
-	if f.decode {
-		return printDecoded(e, m, b, f.json)
-	}
-	if f.converts() {
-		b = convertOnTerminal(e, b, m.Format, m.CodedCharSetID, m.Encoding)
-	}
-	if !f.file {
-		b = append(b, '\n')
-	}
-	if prefix := topicPrefix(m.Properties["MQTopicString"], f); prefix != nil {
-		b = append(prefix, b...)
-	}
-	_, err := e.MessageOutput(false).Write(b)
-	return err
-}
-
-const ccsidUTF8 = 1208
-
-// convertOnTerminal converts a text from its character set to UTF-8. A pipe or a file gets the bytes unchanged.
-func convertOnTerminal(e *cli.Env, body []byte, format string, ccsid, encoding int32) []byte {
-	if !e.PrintsToTerminal() || format != mqi.MQFMT_STRING || ccsid == ccsidUTF8 {
-		return body
-	}
-	if charset, known := mqi.LookupCharset(ccsid, encoding); known {
-		if text, ok := charset.Decode(body); ok {
-			return []byte(text)
-		}
-	}
-	return body
+	return taken.Received, p.Close(err)
 }

@@ -1,8 +1,6 @@
 package messaging
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -30,15 +27,12 @@ func PutCommand(e *cli.Env) *cobra.Command {
 			if err := errors.Join(f.check(c), f.takeMessage(c, args[2:]), r.check()); err != nil {
 				return err
 			}
-			if r.on() {
-				return remotePut(e, c, &r, args[0], f, target{queue: args[1]})
-			}
-			cl, err := cli.ClientOf(c, args[0])
+			p, err := r.open(e, c, args[0])
 			if err != nil {
 				return err
 			}
 			announceInput(e, f)
-			return withOtherCase(e, cl, args[1], send(e, cl.Put, api.PutRequest{Queue: args[1], Descriptor: f.describe(c)}, f))
+			return put(e, p, api.PutRequest{Queue: args[1], Descriptor: f.describe(c)}, e.Stdin, f)
 		}}
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")
@@ -53,55 +47,22 @@ func PutCommand(e *cli.Env) *cobra.Command {
 	return c
 }
 
-// putFunc is the Put or Publish method of a client.
-type putFunc func(context.Context, api.PutRequest, io.Reader) (*api.Lines, error)
-
-// send puts standard input through the local socket.
-func send(e *cli.Env, put putFunc, request api.PutRequest, f messageFlags) error {
-	pr, pw := io.Pipe()
-	sent := make(chan error, 1)
-	read := 0 // valid after a receive from sent
-	go func() {
-		frames := bufio.NewWriterSize(pw, 64<<10)
-		err := readMessages(e.Stdin, f, func(body []byte) error {
-			read++
-			return api.WriteFrame(frames, body)
-		}, frames.Flush)
-		pw.CloseWithError(err) // nil is io.EOF
-		sent <- err
-	}()
-	replies, err := put(e.Ctx, request, pr)
-	if err != nil {
-		pr.CloseWithError(err)
+// put puts the messages of the input, and closes the port. Its error says how far it got.
+func put(e *cli.Env, p port, r api.PutRequest, input io.Reader, f messageFlags) error {
+	ids := io.Discard
+	if f.json {
+		ids = e.Stdout
+	}
+	source := func(send func([]byte) error, flush func() error) error { return readMessages(input, f, send, flush) }
+	count, err := p.Put(r, source, ids)
+	inDoubt := interrupted(err) && count.sent > count.accepted
+	err = p.Close(err) // if only this fails, the count is exact
+	if err == nil || count.sent == 0 {
 		return err
 	}
-	accepted := 0
-	err = replies.Each(func(line []byte) error {
-		accepted++
-		if f.json {
-			_, err := fmt.Fprintf(e.Stdout, "%s\n", line)
-			return err
-		}
-		return nil
-	})
-	pr.CloseWithError(errors.New("the queue manager stopped accepting messages"))
-	if err != nil {
-		_, refused := errors.AsType[*adminsock.Refusal](err)
-		return cli.WithCode(cli.ExitRefused, putFailure(err, accepted, !refused))
+	err = fmt.Errorf("%w (accepted before the error: %s)", err, cli.Counted(count.accepted, "message"))
+	if inDoubt {
+		err = fmt.Errorf("%w; later messages may have been put too: %s of the input", err, numbered(count.accepted+1, count.sent))
 	}
-	err = <-sent
-	if accepted != read {
-		err = errors.New("the queue manager did not receive all of the input; check any gateway in between")
-		return cli.WithCode(cli.ExitRefused, putFailure(err, accepted, false))
-	}
-	return err
-}
-
-// putFailure says how far a put or publish got. If it was interrupted, replies may be missing for messages that were stored.
-func putFailure(err error, accepted int, interrupted bool) error {
-	err = fmt.Errorf("%w (accepted before the error: %s)", err, cli.Counted(accepted, "message"))
-	if interrupted {
-		err = fmt.Errorf("%w; later messages may have been put too", err)
-	}
-	return err
+	return cli.WithCode(cli.ExitRefused, err)
 }

@@ -91,10 +91,10 @@ func trigmon(e *cli.Env, cl *api.Client, queue string) error {
 	fmt.Fprintf(e.Stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, cl.QM)
 	for {
 		request := api.GetRequest{Queue: queue, Appl: "runmqtrm", WaitMillis: initWait * 1000}
-		_, err := cl.Get(e.Ctx, request, func(_ []byte, m *api.Message) error {
+		_, err := cl.Get(e.Ctx, request, api.ReceiverFunc(func(_ []byte, m *api.Message) error {
 			body := m.Data()
 			return startTriggered(e, cl, queue, m, body)
-		})
+		}))
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func TestStreamsEndIfTheQueueManagerEndsBeforeItsReply(t *testing.T) {
 	c := NewClient("QM1", adminsock.New(socket), func(err error) error { return err })
 	idleInput, _ := io.Pipe()
 	_, get := c.Get(t.Context(), GetRequest{Queue: "Q"}, nil)
-	_, subscribe := c.Subscribe(t.Context(), SubscribeRequest{Topic: "t"}, nil)
+	_, subscribe := c.Get(t.Context(), GetRequest{Subscription: &Subscription{Topic: "t"}}, nil)
 	_, put := c.Put(t.Context(), PutRequest{Queue: "Q"}, idleInput)
 	for i, err := range []error{get, subscribe, put} {
 		if !adminsock.ClosedByPeer(err) {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -15,46 +16,69 @@ import (
 // AckEvery is how many messages share an acknowledgement when more are at hand.
 const AckEvery = 20
 
-// Receiver takes a message, and the line of JSON that it came from. If it fails, the message stays on its queue.
-type Receiver func(line []byte, m *Message) error
-
-// GetRequest selects the messages of a queue.
-type GetRequest struct {
-	Queue, Appl string
-	Browse      bool
-	Properties  bool   // in Message.Properties, instead of an MQRFH2
-	CorrelID    string // hexadecimal
-	Count       int    // 0 for all
-	WaitMillis  int64  // for each message
+// Receiver takes the messages of a get. A message leaves its queue only after Receive and a later Flush have succeeded for it.
+type Receiver interface {
+	// Receive takes a message, and the line of JSON that it came from, if there is one.
+	Receive(line []byte, m *Message) error
+	// Flush delivers what was received. With an error, undelivered counts the last messages, which it could not deliver.
+	Flush() (undelivered int, err error)
 }
 
-// Get gets or browses messages, and returns their number.
-func (c *Client) Get(ctx context.Context, r GetRequest, receive Receiver) (int, error) {
-	query := url.Values{"queue": {r.Queue}, "appl": {r.Appl}, "browse": {yesNo(r.Browse)}, "properties": {yesNo(r.Properties)},
+// ReceiverFunc is a Receiver that delivers each message at once.
+type ReceiverFunc func(line []byte, m *Message) error
+
+// Receive implements Receiver.
+func (f ReceiverFunc) Receive(line []byte, m *Message) error { return f(line, m) }
+
+// Flush implements Receiver.
+func (ReceiverFunc) Flush() (int, error) { return 0, nil }
+
+// Forever is the WaitMillis of a subscription that has no limit.
+const Forever = -1
+
+// GetRequest selects the messages of a queue or a subscription.
+type GetRequest struct {
+	Queue, Appl  string
+	Subscription *Subscription // in place of Queue
+	Browse       bool
+	Properties   bool   // in Message.Properties, instead of an MQRFH2. Over HTTP, those of a publication always are
+	Sample       bool   // get as IBM's amqsget does, which converts text
+	CorrelID     string // hexadecimal
+	Count        int    // 0 for all
+	WaitMillis   int64  // for each message
+}
+
+// Subscription is created, or resumed if it is durable.
+type Subscription struct {
+	Topic, Name, Selector string
+	Durable               bool
+}
+
+// Taken counts the messages of a get.
+type Taken struct {
+	Received int
+	Removed  int // as far as the queue manager has confirmed
+}
+
+// Get gets or browses messages, or receives publications.
+func (c *Client) Get(ctx context.Context, r GetRequest, to Receiver) (Taken, error) {
+	path, query := GetPath, url.Values{"queue": {r.Queue}, "browse": {yesNo(r.Browse)}, "properties": {yesNo(r.Properties)},
 		"correlationId": {r.CorrelID}}
-	if r.WaitMillis != 0 {
+	if s := r.Subscription; s != nil {
+		path, query = SubscribePath, url.Values{"topic": {s.Topic}, "name": {s.Name}, "selector": {s.Selector}, "durable": {yesNo(s.Durable)}}
+	}
+	query.Set("appl", r.Appl)
+	if r.Sample {
+		query.Set("sample", "yes")
+	}
+	if r.WaitMillis != Forever {
 		query.Set("wait", fmt.Sprint(r.WaitMillis))
 	}
-	n, _, err := c.receive(ctx, post(GetPath, query, nil), r.Count, !r.Browse, receive)
-	return n, err
-}
-
-// SubscribeRequest describes a subscription.
-type SubscribeRequest struct {
-	Topic, Name, Selector, Appl string
-	Durable                     bool
-	Count                       int    // 0 for all
-	WaitMillis                  *int64 // for each publication; nil is unlimited
-}
-
-// Subscribe receives publications, and returns their number.
-func (c *Client) Subscribe(ctx context.Context, r SubscribeRequest, receive Receiver) (int, error) {
-	query := url.Values{"topic": {r.Topic}, "name": {r.Name}, "selector": {r.Selector}, "appl": {r.Appl}, "durable": {yesNo(r.Durable)}}
-	if r.WaitMillis != nil {
-		query.Set("wait", fmt.Sprint(*r.WaitMillis))
+	if r.Count > 0 {
+		query.Set("count", strconv.Itoa(r.Count))
 	}
-	n, _, err := c.receive(ctx, post(SubscribePath, query, nil), r.Count, true, receive)
-	return n, err
+	taken, _, err := c.receive(ctx, post(path, query, nil), !r.Browse, to)
+	return taken, err
 }
 
 // followedBy appends a pipe to the start of a body, which may be nil. Closing the result closes the pipe, so its writer never blocks.
@@ -68,48 +92,69 @@ func followedBy(start io.Reader, pipe *io.PipeReader) io.ReadCloser {
 	}{io.MultiReader(start, pipe), pipe}
 }
 
-// receive reads a stream of messages. With remove it acknowledges those that were received, and only they leave the queue.
-// It returns their number and the closed stream, if that began.
-func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, remove bool, receive Receiver) (int, *Lines, error) {
-	if count > 0 {
-		r.Query.Set("count", strconv.Itoa(count))
-	}
-	acks := io.Discard
+// receive reads a stream of messages. With remove it acknowledges those that were delivered, and only they leave the queue.
+// It also returns the closed stream, if that began.
+func (c *Client) receive(ctx context.Context, r adminsock.Request, remove bool, to Receiver) (Taken, *Lines, error) {
+	in := &receiving{to: to, acks: io.Discard}
 	if !remove {
 		r.IfBroken = adminsock.Unchanged
 	} else {
-		r.IfBroken = cmp.Or(r.IfBroken, "only messages that were printed have been removed, and the last of them may be delivered again")
+		r.IfBroken = cmp.Or(r.IfBroken, "only messages that were printed have been removed")
 		body, writer := io.Pipe()
 		defer writer.Close()
 		r.Query.Set("ack", "yes")
-		r.Body, acks = followedBy(r.Body, body), writer
+		r.Query.Set("progress", "yes")
+		r.Body, in.acks = followedBy(r.Body, body), writer
 	}
 	lines, err := c.openLines(ctx, r)
 	if err != nil {
-		return 0, nil, err
+		return Taken{}, nil, err
 	}
-	received, acknowledged := 0, 0
-	acknowledge := func() {
-		if acknowledged < received {
-			acknowledged = received
-			_, _ = fmt.Fprintln(acks, received) // if the queue manager has ended the stream, its last line says why
-		}
+	lines.Idle = in.acknowledge
+	err = lines.Each(in.line)
+	_, flushErr := to.Flush()
+	return in.Taken, lines, cmp.Or(err, flushErr)
+}
+
+// Progress is the line that follows each commit of a get with progress=yes.
+type Progress struct {
+	Removed int `json:"removed"`
+}
+
+// receiving is the state of one stream of messages.
+type receiving struct {
+	Taken
+	to           Receiver
+	acks         io.Writer
+	acknowledged int
+}
+
+func (in *receiving) line(line []byte) error {
+	if bytes.HasPrefix(line, []byte(`{"removed"`)) {
+		var p Progress
+		err := json.Unmarshal(line, &p)
+		in.Removed = p.Removed
+		return err
 	}
-	lines.Idle = func() error { acknowledge(); return nil }
-	err = lines.Each(func(line []byte) error {
-		var m Message
-		if err := json.Unmarshal(line, &m); err != nil {
-			return err
-		}
-		if err := receive(line, &m); err != nil {
-			acknowledge() // those before it
-			return err
-		}
-		received++
-		if received-acknowledged >= AckEvery {
-			acknowledge()
-		}
-		return nil
-	})
-	return received, lines, err
+	var m Message
+	if err := json.Unmarshal(line, &m); err != nil {
+		return err
+	}
+	if err := in.to.Receive(line, &m); err != nil {
+		return cmp.Or(err, in.acknowledge()) // those before it
+	}
+	in.Received++
+	if in.Received-in.acknowledged >= AckEvery {
+		return in.acknowledge()
+	}
+	return nil
+}
+
+func (in *receiving) acknowledge() error {
+	undelivered, err := in.to.Flush()
+	if delivered := in.Received - undelivered; in.acknowledged < delivered {
+		in.acknowledged = delivered
+		_, _ = fmt.Fprintln(in.acks, delivered) // if the queue manager has ended the stream, its last line says why
+	}
+	return err
 }

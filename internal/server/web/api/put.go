@@ -43,26 +43,25 @@ func (d Descriptor) addTo(query url.Values) url.Values {
 
 // PutRequest names the destination of messages.
 type PutRequest struct {
-	Queue, QMgr string // for Put
-	Topic       string // for Publish
-	Retain      bool   // for Publish
+	Queue, QMgr string
+	Publish     bool // to Topic, in place of Queue
+	Topic       string
+	Retain      bool
 	Appl        string
 	Descriptor
 }
 
 // Put puts a message for each frame, and returns a line with the messageId of each that is committed.
 func (c *Client) Put(ctx context.Context, r PutRequest, frames io.Reader) (*Lines, error) {
-	query := url.Values{"queue": {r.Queue}, "targetQmgr": {r.QMgr}, "appl": {r.Appl}}
-	return c.openLines(ctx, post(PutPath, r.addTo(query), frames))
+	path, query := PutPath, url.Values{"queue": {r.Queue}, "targetQmgr": {r.QMgr}}
+	if r.Publish {
+		path, query = PublishPath, url.Values{"topic": {r.Topic}, "retain": {yesNo(r.Retain)}}
+	}
+	query.Set("appl", r.Appl)
+	return c.openLines(ctx, post(path, r.addTo(query), frames))
 }
 
-// Publish is Put for a topic string.
-func (c *Client) Publish(ctx context.Context, r PutRequest, frames io.Reader) (*Lines, error) {
-	query := url.Values{"topic": {r.Topic}, "retain": {yesNo(r.Retain)}, "appl": {r.Appl}}
-	return c.openLines(ctx, post(PublishPath, r.addTo(query), frames))
-}
-
-// WriteFrame writes the body of one message for Put or Publish.
+// WriteFrame writes the body of one message for Put.
 func WriteFrame(w io.Writer, b []byte) error {
 	var head [4]byte
 	binary.BigEndian.PutUint32(head[:], uint32(len(b)))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 )
@@ -21,25 +22,20 @@ const ReplyQueueHeader = "Qmgrd-Reply-Queue"
 
 // Request puts a request and receives its reply. replies is 0 if none came in time, and otherwise 1.
 // kept names a permanent dynamic queue that stays, because it has a message that was not received.
-func (c *Client) Request(ctx context.Context, r Request, body []byte, receive Receiver) (replies int, kept string, err error) {
+func (c *Client) Request(ctx context.Context, r Request, body []byte, to Receiver) (replies int, kept string, err error) {
 	query := url.Values{"queue": {r.Queue}, "properties": {yesNo(r.ReplyProperties)}, "wait": {fmt.Sprint(r.WaitMillis)}}
 	var frame bytes.Buffer
 	_ = WriteFrame(&frame, body) // a buffer does not fail
 	request := post(RequestPath, r.addTo(query), &frame)
 	request.IfBroken = "the request may have been put"
-	refused := false
-	replies, lines, err := c.receive(ctx, request, 0, true, func(line []byte, m *Message) error {
-		err := receive(line, m)
-		refused = err != nil
-		return err
-	})
-	if refused {
-		return replies, lines.header.Get(ReplyQueueHeader), err
+	taken, lines, err := c.receive(ctx, request, true, to)
+	if _, failed := errors.AsType[*Failure](err); failed || lines == nil {
+		return taken.Received, "", err
 	}
-	if err != nil {
-		return replies, "", err
+	if err != nil { // the receiver has failed
+		return taken.Received, lines.header.Get(ReplyQueueHeader), err
 	}
 	var last struct{ Kept string }
 	err = json.Unmarshal(lines.last, &last)
-	return replies, last.Kept, err
+	return taken.Received, last.Kept, err
 }

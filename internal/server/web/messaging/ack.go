@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
@@ -120,6 +121,9 @@ func (g *getter) settle(atLeast int) error {
 			return err
 		}
 		g.marks, g.base, g.taken = g.marks[got-g.taken:], at, got
+		if g.progress {
+			_ = g.out.Encode(api.Progress{Removed: got}) // the next flush fails too
+		}
 	}
 	if g.taken >= atLeast {
 		return nil

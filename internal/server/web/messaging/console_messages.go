@@ -39,7 +39,7 @@ func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*
 	if err != nil {
 		return nil, err
 	}
-	md.Version, gmo.Version = 2, 3
+	gmo.Version = 3
 	gmo.Options = mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | mqi.MQGMO_FAIL_IF_QUIESCING
 	if err := matchToken(gmo, hexToken); err != nil {
 		return nil, err

@@ -109,6 +109,9 @@ func (s *Service) postSubscribe(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := asSample(q, md, gmo); err != nil {
+		return err
+	}
 	wait, forever := time.Duration(max(0, gmo.WaitInterval))*time.Millisecond, q.Get("wait") == ""
 	if forever {
 		wait = idleGet
@@ -128,10 +131,13 @@ func (s *Service) postSubscribe(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
-	topic := sd.ObjectString
+	topic, selector := sd.ObjectString, strings.TrimSpace(sd.SelectionString)
 	x.h, _, err = x.c.Subscribe(r.Context(), sd, 0)
 	if err == nil && sd.ResObjectString != topic { // resuming does not compare them, and this one would wait for something else
 		err = mqi.E("MQSUB", sd.SubName, mqi.MQRC_TOPIC_NOT_ALTERABLE)
+	}
+	if err == nil && selector != "" && strings.TrimSpace(sd.SelectionString) != selector {
+		err = mqi.E("MQSUB", sd.SubName, mqi.MQRC_SELECTOR_NOT_ALTERABLE)
 	}
 	if err != nil {
 		return err

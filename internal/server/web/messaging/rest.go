@@ -122,6 +122,7 @@ func descriptorOf(r *http.Request) (*mqi.MD, error) {
 // selection is which message a request asks for, and how long it waits.
 func selection(r *http.Request, options int32) (*mqi.MD, *mqi.GMO, error) {
 	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+	md.Version = 2 // or a message in a group would begin with an MQMDE
 	gmo.Version, gmo.MatchOptions = 2, mqi.MQMO_NONE
 	gmo.Options = options | mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_NO_WAIT
 	q, err := selectionQuery(r)

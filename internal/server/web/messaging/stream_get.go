@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -75,11 +76,24 @@ func (s *Service) newGetter(r *http.Request) (*getter, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := asSample(q, md, gmo); err != nil {
+		return nil, err
+	}
 	wait := time.Duration(max(0, gmo.WaitInterval)) * time.Millisecond
 	if q.Get("wait") == "" {
 		wait = 0
 	}
 	return &getter{s: s, r: r, md: *md, gmo: *gmo, browse: browse, wait: wait, props: props}, nil
+}
+
+// asSample applies sample=yes, which gets as IBM's amqsget and amqssub do: with conversion, and a version 1 MQMD.
+func asSample(q url.Values, md *mqi.MD, gmo *mqi.GMO) error {
+	sample, err := exchange.YesNoOf("sample", q)
+	if sample {
+		md.Version = 1
+		gmo.Options |= mqi.MQGMO_CONVERT
+	}
+	return err
 }
 
 // getter runs one get stream.
@@ -100,6 +114,8 @@ type getter struct {
 	taken int         // acknowledged and committed
 	marks []qmgr.Mark // ends of the messages behind those, from the stream's beginning
 	base  qmgr.Mark   // end of what is committed
+
+	progress bool // report each commit
 }
 
 // listen begins to follow the reader's acknowledgements. The caller must call the result.
@@ -107,7 +123,7 @@ func (g *getter) listen(w http.ResponseWriter, ack bool) (stop func()) {
 	if !ack {
 		return func() {}
 	}
-	g.acks = readAcks(g.r)
+	g.acks, g.progress = readAcks(g.r), g.r.URL.Query().Get("progress") == "yes"
 	over := make(chan struct{})
 	broken := exchange.EndReads(w, over)
 	return func() {
@@ -230,7 +246,10 @@ func (g *getter) commit() error {
 	}
 	if g.acks != nil {
 		g.open = 0
-		return g.settle(g.n)
+		if err := g.settle(g.n); err != nil {
+			return err
+		}
+		return g.out.Flush() // the progress
 	}
 	if g.open == 0 || g.browse {
 		return nil

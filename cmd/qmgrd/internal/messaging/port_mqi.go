@@ -1,0 +1,202 @@
+package messaging
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// mqiPort uses a client connection.
+type mqiPort struct {
+	ctx      context.Context
+	conn     *mq.Conn
+	requests *mqiPutter // opened by the first Request
+}
+
+func (p *mqiPort) Close(result error) error { return closeRemote(p.ctx, p.conn, result) }
+
+func (p *mqiPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
+	t := &mqiTaker{conn: p.conn, to: to, count: r.Count, options: mq.GetOptions{Wait: time.Duration(r.WaitMillis) * time.Millisecond,
+		Syncpoint: !r.Browse, Properties: r.Properties, Convert: r.Sample, CorrelID: idOf(r.CorrelID)}}
+	if r.WaitMillis == api.Forever {
+		t.options.Wait = mq.Forever
+	}
+	q, err := p.openForInput(r)
+	if err == nil && r.Browse {
+		err = t.browse(p.ctx, q)
+	} else if err == nil {
+		err = t.get(p.ctx, q)
+	}
+	return t.Taken, remoteError(err)
+}
+
+func (p *mqiPort) openForInput(r api.GetRequest) (*mq.Queue, error) {
+	switch s := r.Subscription; {
+	case s != nil:
+		sub, err := p.conn.Subscribe(p.ctx, mq.SubOptions{Topic: s.Topic, Name: s.Name, Durable: s.Durable, Selector: s.Selector})
+		if err != nil {
+			return nil, err
+		}
+		return &sub.Queue, nil
+	case r.Browse:
+		return p.conn.Open(p.ctx, r.Queue, mq.BrowseMode)
+	}
+	return p.conn.Open(p.ctx, r.Queue, mq.Input)
+}
+
+// Request gives each request its own dynamic queue, so that a second reply cannot answer the next request.
+func (p *mqiPort) Request(r api.Request, body []byte, to api.Receiver) (replies int, kept string, err error) {
+	if p.requests == nil {
+		p.requests, err = p.newPutter(api.PutRequest{Queue: r.Queue, Descriptor: r.Descriptor})
+		if err != nil {
+			return 0, "", err
+		}
+	}
+	waiting, stop := signal.NotifyContext(p.ctx, os.Interrupt, syscall.SIGTERM) // or a permanent dynamic queue would stay
+	defer stop()
+	q, err := p.conn.Open(waiting, r.ReplyTo, mq.InputShared)
+	if err != nil {
+		return 0, "", remoteError(err)
+	}
+	created := q.Name() != strings.TrimSpace(r.ReplyTo)
+	p.requests.template.ReplyTo = q.Name()
+	if created && r.Persistent == nil { // not DEFPSIST, because the reply inherits it
+		p.requests.template.Persistence = mq.NonPersistent
+	}
+	t := &mqiTaker{conn: p.conn, to: to, count: 1,
+		options: mq.GetOptions{Wait: time.Duration(r.WaitMillis) * time.Millisecond, Syncpoint: true, Properties: r.ReplyProperties}}
+	err = p.requests.one(body)
+	if err == nil && !created {
+		t.options.CorrelID = p.requests.pending[0]
+	}
+	if err == nil {
+		err = p.requests.commit()
+	}
+	if err == nil {
+		err = t.get(waiting, q)
+		if err != nil {
+			err = fmt.Errorf("%w; the request was put", remoteError(err))
+		}
+	}
+	kept, closeErr := p.closeReplyQueue(q, created)
+	return t.Received, kept, cmp.Or(err, remoteError(closeErr))
+}
+
+// closeReplyQueue deletes a queue that was created, unless it is permanent and has a message. It then returns the name.
+func (p *mqiPort) closeReplyQueue(q *mq.Queue, created bool) (kept string, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), goodbye)
+	defer cancel()
+	if !created {
+		return "", q.Close(ctx)
+	}
+	_ = p.conn.Backout(ctx) // an uncommitted get would keep the queue. If this fails, so does the next call
+	err = q.Delete(ctx, false)
+	if errors.Is(err, mq.Reason(mqi.MQRC_Q_NOT_EMPTY)) {
+		return q.Name(), q.Close(ctx)
+	}
+	return "", err
+}
+
+// mqiTaker passes messages to a receiver. Those that it has taken are committed once they are delivered.
+type mqiTaker struct {
+	api.Taken
+	conn    *mq.Conn
+	options mq.GetOptions
+	to      api.Receiver
+	count   int // 0 for all
+}
+
+func (t *mqiTaker) full() bool { return t.count > 0 && t.Received >= t.count }
+
+func (t *mqiTaker) receive(m *mq.Message) error {
+	t.Received++
+	return t.to.Receive(nil, jsonMessage(m))
+}
+
+func (t *mqiTaker) browse(ctx context.Context, q *mq.Queue) error {
+	for m, err := range q.Browse(ctx, t.options) {
+		if err == nil {
+			err = t.receive(m)
+		}
+		if err == nil {
+			_, err = t.to.Flush()
+		}
+		if err != nil || t.full() {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *mqiTaker) get(ctx context.Context, q *mq.Queue) error {
+	messages := make([]mq.Message, api.AckEvery)
+	for !t.full() {
+		pending := t.Received - t.Removed
+		o, wanted := t.options, api.AckEvery-pending
+		if t.count > 0 {
+			wanted = min(wanted, t.count-t.Received)
+		}
+		if pending > 0 {
+			o.Wait = 0 // only with what is at hand
+		}
+		n, err := getSome(ctx, q, messages[:wanted], o)
+		pending += n
+		for i := range n {
+			if err := t.receive(&messages[i]); err != nil {
+				return err
+			}
+		}
+		clear(messages[:n]) // long bodies are not kept
+		switch {
+		case pending > 0 && (errors.Is(err, mq.NoMsgAvailable) || errors.Is(err, mq.SyncpointLimit)):
+			err = t.commit(ctx)
+		case errors.Is(err, mq.NoMsgAvailable):
+			return nil
+		case err == nil:
+			if pending >= api.AckEvery {
+				err = t.commit(ctx)
+			}
+		case errors.Is(err, mq.ConnectionBroken):
+			_, _ = t.to.Flush() // so that the output has the messages that the error names
+		default: // what was got before it is ours, printed or about to be
+			err = errors.Join(err, t.commit(ctx))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return t.commit(ctx)
+}
+
+// getSome is GetBatch, but gets one message at a time if they are converted.
+func getSome(ctx context.Context, q *mq.Queue, messages []mq.Message, o mq.GetOptions) (int, error) {
+	if !o.Convert {
+		return q.GetBatch(ctx, messages, o)
+	}
+	err := q.GetInto(ctx, &messages[0], o)
+	if call, ok := errors.AsType[*mq.Error](err); err == nil || ok && call.Code == mq.Warning { // it stays unconverted
+		return 1, nil
+	}
+	return 0, err
+}
+
+func (t *mqiTaker) commit(ctx context.Context) error {
+	if _, err := t.to.Flush(); err != nil || t.Removed == t.Received {
+		return err
+	}
+	if err := t.conn.Commit(ctx); err != nil {
+		return err
+	}
+	t.Removed = t.Received
+	return nil
+}
