@@ -107,6 +107,10 @@ provide_ldap() {
   command -v slapd >/dev/null || echo 'slapd slapd/no_configuration boolean true' | $sudo debconf-set-selections # no service
   need slapd slapd
 }
+provide_nginx() {
+  command -v nginx >/dev/null || [ ! -d /run/systemd/system ] || $sudo systemctl mask nginx.service # no service
+  need nginx nginx
+}
 provide_prometheus() {
   command -v promtool >/dev/null && command -v prometheus >/dev/null && return
   local dir

@@ -15,12 +15,13 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 	"github.com/qmgrd/qmgrd/internal/tests/authtest"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
-// addGateway adds the context @gw, which passes through Go's reverse proxy. filter may change the body of a POST.
-func (r *remoteRig) addGateway(filter func(io.Reader) io.Reader) {
+// addGateway adds the context @gw, which passes through Go's reverse proxy. before may change a request, or answer it and return false.
+func (r *remoteRig) addGateway(before func(http.ResponseWriter, *http.Request) bool) {
 	pem, err := os.ReadFile(filepath.Join(r.data, "QM1/https/tls.crt"))
 	if err != nil {
 		r.t.Fatal(err)
@@ -32,20 +33,36 @@ func (r *remoteRig) addGateway(filter func(io.Reader) io.Reader) {
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	cert := authtest.NewCA(r.t).Issue("gateway", nil)
 	address, _ := standInServer(r.t.(*testing.T), cert, func(w http.ResponseWriter, req *http.Request) {
-		if req.ContentLength < 0 {
-			req = req.Clone(req.Context())
-			req.Body = io.NopCloser(filter(req.Body))
+		req = req.Clone(req.Context())
+		if before(w, req) {
+			proxy.ServeHTTP(w, req)
 		}
-		proxy.ServeHTTP(w, req)
 	})
 	r.must(fmt.Sprintf("qmgrd context add gw --url %s --user ops --password-file password --fingerprint %s", address,
 		tlsconfig.Fingerprint(&cert.Certificate)), "")
+}
+
+func unchanged(http.ResponseWriter, *http.Request) bool { return true }
+
+// withoutPieces hides the offer of pieces, as if the queue manager ran the last release.
+func withoutPieces(_ http.ResponseWriter, req *http.Request) bool {
+	req.Header.Del(piecewise.Header)
+	return true
+}
+
+func newGatewayRig(t *testing.T, before func(http.ResponseWriter, *http.Request) bool) *remoteRig {
+	r := newRemoteRig(t)
+	r.addGateway(before)
 	r.mqsc("DEFINE QLOCAL(Q)\nDEFINE SUB(S) TOPICSTR('t') DEST(Q)")
+	return r
 }
 
 func TestGatewayPassesInputThatFollowsTheReply(t *testing.T) {
-	r := newRemoteRig(t)
-	r.addGateway(func(body io.Reader) io.Reader { return body })
+	t.Run("pieces", func(t *testing.T) { converse(t, newGatewayRig(t, unchanged)) })
+	t.Run("stream", func(t *testing.T) { converse(t, newGatewayRig(t, withoutPieces)) })
+}
+
+func converse(t *testing.T, r *remoteRig) {
 	for line, input := range map[string]string{
 		"qmgrd put @gw Q --json":     "message\n",
 		"qmgrd publish @gw t --json": "message\n",
@@ -75,8 +92,12 @@ func TestGatewayPassesInputThatFollowsTheReply(t *testing.T) {
 }
 
 func TestInputThatAGatewayDropsIsReported(t *testing.T) {
-	r := newRemoteRig(t)
-	r.addGateway(func(body io.Reader) io.Reader { return io.LimitReader(body, 20) }) // two frames, or two commands
+	r := newGatewayRig(t, func(w http.ResponseWriter, req *http.Request) bool {
+		if req.ContentLength < 0 {
+			req.Body = io.NopCloser(io.LimitReader(req.Body, 20)) // two frames, or two commands
+		}
+		return withoutPieces(w, req)
+	})
 	for _, c := range []struct {
 		line, input, says string
 		code              int
@@ -90,5 +111,24 @@ func TestInputThatAGatewayDropsIsReported(t *testing.T) {
 		if got.code != c.code || !strings.Contains(got.stderr, c.says) || strings.Contains(got.stdout, "were processed") {
 			t.Errorf("%s: %v", c.line, got)
 		}
+	}
+}
+
+func TestSizeLimitOfAGatewayIsNamed(t *testing.T) {
+	r := newGatewayRig(t, func(w http.ResponseWriter, req *http.Request) bool {
+		if req.ContentLength > 1000 {
+			_, _ = io.Copy(io.Discard, req.Body)
+			http.Error(w, "<html>too large</html>", http.StatusRequestEntityTooLarge)
+		}
+		return req.ContentLength <= 1000
+	})
+	for _, size := range []int{2000, 200_000} { // in the opening request, and after it
+		got := r.run("qmgrd put @gw Q --file", strings.Repeat("x", size))
+		if got.code == 0 || !strings.Contains(got.stderr, "a gateway returned 413") || strings.Contains(got.stderr, "<html>") {
+			t.Errorf("%d bytes: %v", size, got)
+		}
+	}
+	if left := r.must("qmgrd browse QM1 Q", ""); left != "" {
+		t.Errorf("%d bytes were put", len(left))
 	}
 }

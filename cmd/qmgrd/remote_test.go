@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/authtest"
@@ -27,7 +28,8 @@ type remoteRig struct {
 	data, home string
 	https      string
 	link       *testnet.Link
-	env        []string // added to that of each command
+	env        []string      // added to that of each command
+	patience   time.Duration // for each command, if it needs more than usual
 }
 
 func newRemoteRig(t testing.TB) *remoteRig {
@@ -57,7 +59,7 @@ func (r *remoteRig) addContext(name, address, flags string) {
 
 // command prepares a line without quotes. With a context, the queue manager's data directory is out of its reach.
 func (r *remoteRig) command(line string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(r.t.Context(), 2*testnet.Timeout) // only catches a hang
+	ctx, cancel := context.WithTimeout(r.t.Context(), max(r.patience, 2*testnet.Timeout)) // only catches a hang
 	r.t.Cleanup(cancel)
 	words, data := strings.Fields(line), r.data
 	if strings.Contains(line, " @") {

@@ -95,7 +95,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if c.User != "" {
 		req.SetBasicAuth(c.User, c.Password)
 	}
-	return c.http.Do(req)
+	return c.http.Do(streamed(req))
 }
 
 func newRequest(ctx context.Context, server string, r Request) (*http.Request, error) {
@@ -107,9 +107,6 @@ func newRequest(ctx context.Context, server string, r Request) (*http.Request, e
 	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
 	if r.ContentType != "" {
 		req.Header.Set("Content-Type", r.ContentType)
-	}
-	if r.Body != nil && req.GetBody == nil {
-		req = streamed(req)
 	}
 	return req, nil
 }

@@ -16,6 +16,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 )
 
 const (
@@ -43,6 +46,7 @@ type link struct {
 	Server
 
 	greeted  atomic.Bool // the server has passed Greet since the last failure
+	inPieces atomic.Bool // it has accepted piecewise.Offer
 	checks   atomic.Int32
 	cookies  atomic.Pointer[[]*http.Cookie] // of the login
 	rejected atomic.Pointer[Refusal]        // the password is wrong; another attempt could lock the account
@@ -56,7 +60,8 @@ func newHTTPS(s Server, silence time.Duration) *Client {
 	return &Client{link: &link{Server: s}, http: http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
-			IdleConnTimeout: idleTimeout, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: piecewise.Connections,
+			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := dialer.DialContext(ctx, network, address)
 				if err != nil {
 					return nil, err
@@ -120,28 +125,38 @@ func (l *link) failure(ctx context.Context, cause error, outcome string) error {
 func (c *Client) Greet(ctx context.Context) (qmgr string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
 	defer cancel()
-	req, err := newRequest(ctx, c.link.URL, Request{Method: http.MethodGet, Path: greetingPath})
-	if err != nil {
-		return "", err
-	}
-	resp, err := c.roundTrip(req, "")
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
+	body, err := c.offerPieces(ctx, greetingPath)
 	if err != nil {
 		return "", err
 	}
 	var health struct{ Name, Status string }
 	if json.Unmarshal(body, &health) != nil || health.Status != "live" { // a gateway may have a probe of its own
 		health.Name = ""
+		if _, err := c.offerPieces(ctx, LoginPath); err != nil {
+			return "", err
+		}
 	}
 	if want := c.link.QMgr; want != "" && health.Name != "" && health.Name != want {
 		return "", c.link.failure(ctx, fmt.Errorf("it is queue manager %.48q, not %s", health.Name, want), "")
 	}
 	c.link.greeted.Store(true)
 	return health.Name, nil
+}
+
+// offerPieces gets a path without credentials, and notes whether the server takes requests in pieces.
+func (c *Client) offerPieces(ctx context.Context, path string) (reply []byte, err error) {
+	req, err := newRequest(ctx, c.link.URL, Request{Method: http.MethodGet, Path: path})
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set(piecewise.Header, piecewise.Offer)
+	resp, err := c.roundTrip(req, "")
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	c.link.inPieces.Store(resp.Header.Get(piecewise.Header) != "")
+	return io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
 }
 
 // doHTTPS sends a request with the cookie of a login, or else with the password.
@@ -248,7 +263,14 @@ func discard(resp *http.Response) {
 func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, error) {
 	var connected atomic.Bool
 	ctx := httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	resp, err := c.http.Do(req.WithContext(ctx))
+	client, inPieces := c.http, c.link.inPieces.Load() && req.Header.Get(piecewise.Header) == ""
+	req = req.WithContext(ctx)
+	if inPieces {
+		client.Transport = piecewise.Transport{Base: client.Transport, Clock: clock.Real()}
+	} else {
+		req = streamed(req)
+	}
+	resp, err := client.Do(req)
 	if err != nil && !connected.Load() {
 		outcome = ""
 	}
@@ -259,18 +281,24 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 		resp.Body.Close()
 		return nil, c.link.failure(ctx, fmt.Errorf("it redirects to %.200q, and redirects are not followed", resp.Header.Get("Location")), "")
 	}
-	if fromGateway(resp) {
+	if fromGateway(resp) && (outcome != "" || resp.StatusCode >= http.StatusBadGateway) { // it may hide the greeting and the login
 		resp.Body.Close()
-		return nil, c.link.failure(ctx, fmt.Errorf("a gateway returned %d %s", resp.StatusCode, http.StatusText(resp.StatusCode)), outcome)
+		if inPieces && resp.StatusCode < http.StatusInternalServerError {
+			outcome = ""
+		}
+		return nil, c.link.failure(ctx, piecewise.GatewayError(resp.StatusCode), outcome)
 	}
 	resp.Body = &linkBody{resp.Body, func(err error) error { return c.link.failure(ctx, err, outcome) }}
 	return resp, nil
 }
 
-// fromGateway reports whether a reverse proxy says that it has lost the queue manager, whose own errors are JSON.
+// fromGateway reports whether a reverse proxy has refused a request or lost the queue manager, whose own errors are JSON.
 func fromGateway(resp *http.Response) bool {
-	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout &&
-		!strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
+	switch resp.StatusCode {
+	case http.StatusUnauthorized, http.StatusRequestHeaderFieldsTooLarge: // a refused login either way; net/http's own refusal
+		return false
+	}
+	return resp.StatusCode >= http.StatusBadRequest && !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 }
 
 // linkBody describes the errors of a reply's body.

@@ -41,6 +41,9 @@ func TestOnlyASilentMachineBreaksTheLink(t *testing.T) {
 				if r.URL.Path == "/put" {
 					_ = http.NewResponseController(w).Flush() // which acknowledges the request
 				}
+				if r.URL.Path == greetingPath {
+					_, _ = io.WriteString(w, `{"status":"live"}`)
+				}
 				if r.URL.Path == silentAfter {
 					if err := dropPackets(r.Context().Value(connKey{}).(*tls.Conn).NetConn()); err != nil {
 						t.Error(err)

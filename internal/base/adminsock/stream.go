@@ -66,6 +66,9 @@ func watched(conn net.Conn) *watchedConn {
 // streamed prepares a request whose body may wait for input. The body ends with the connection, because net/http reports a
 // failure or a cancellation only after its read of the body has returned.
 func streamed(req *http.Request) *http.Request {
+	if req.Body == nil || req.GetBody != nil {
+		return req
+	}
 	source := req.Body
 	body := &struct {
 		io.Reader

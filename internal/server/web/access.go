@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -16,7 +17,11 @@ const apiPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; 
 // protect applies the browser protections, authentication and the rule to one route.
 func (s *Server) protect(rule access.Rule, next exchange.Handler) exchange.Handler {
 	origins := http.NewCrossOriginProtection()
-	next = s.require(rule, next)
+	required := s.require(rule, next)
+	loggedIn := func(w http.ResponseWriter, r *http.Request) error {
+		piecewise.Admit(r)
+		return required(w, r)
+	}
 	return func(w http.ResponseWriter, r *http.Request) error {
 		h := w.Header()
 		h.Set("Content-Security-Policy", apiPolicy)
@@ -26,9 +31,9 @@ func (s *Server) protect(rule access.Rule, next exchange.Handler) exchange.Handl
 			return exchange.Refuse("MQWB9122E", "cross-origin request from %s", exchange.Clip(r.Header.Get("Origin")))
 		}
 		if rule.Scope == access.Public {
-			return next(w, r)
+			return required(w, r)
 		}
-		return s.signIn.AsCaller(w, r, next)
+		return s.signIn.AsCaller(w, r, loggedIn)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -24,6 +25,7 @@ func (s *Server) writeBackup(w http.ResponseWriter, r *http.Request, dir string,
 	if err != nil {
 		return err
 	}
+	piecewise.Bulk(r)
 	w.Header().Set("Content-Type", "application/x-tar")
 	source := backup.Source{Name: s.opt.Name, Dir: dir, Store: snapshotter, AcceptDamage: acceptLoss}
 	err = backup.Write(r.Context(), w, source, s.opt.Clock.Now())

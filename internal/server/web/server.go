@@ -27,6 +27,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
@@ -130,6 +131,7 @@ type Server struct {
 	pacer   exchange.Pacer
 	ending  chan struct{} // closed by Shutdown and Close
 	once    sync.Once
+	pieces  *piecewise.Server // the requests of contexts
 
 	patterns   []string // of all routes
 	signIn     *signin.Service
@@ -149,8 +151,10 @@ func New(o Options) *Server {
 		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate, CheckLoginIssuer: o.CheckLoginIssuer})
 	s.statusTurn = make(chan struct{}, 1)
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
+	routes := s.guard(s.routes())
+	s.pieces = piecewise.NewServer(routes, o.Clock, exchange.LoggedIn)
 	s.http = &http.Server{
-		Handler:           s.guard(s.routes()),
+		Handler:           s.wholeOrInPieces(routes),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
@@ -159,6 +163,17 @@ func New(o Options) *Server {
 		ErrorLog:          stdlog.New(io.Discard, "", 0), // what it would say is of broken peers
 	}
 	return s
+}
+
+// wholeOrInPieces lets the HTTPS port take a request in pieces. It then passes through routes like any other.
+func (s *Server) wholeOrInPieces(routes http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !s.opt.RequireLogin || r.Header.Get(piecewise.Header) == "" {
+			routes.ServeHTTP(w, r)
+			return
+		}
+		s.pieces.ServeHTTP(s.pacer.Pace(w, r), r)
+	})
 }
 
 // Serve answers on l until Shutdown.
@@ -178,6 +193,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if err != nil {
 		err = s.http.Close()
 	}
+	s.pieces.Close()
+	s.pieces.Wait()
 	s.open.Wait()
 	return err
 }
@@ -185,6 +202,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // Close cuts every connection.
 func (s *Server) Close() error {
 	s.once.Do(func() { close(s.ending) })
+	defer s.pieces.Close()
 	return s.http.Close()
 }
 

@@ -2,7 +2,6 @@ package web
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -25,9 +24,7 @@ func (s *Server) postTrace(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9111E", "%v", err)
 	}
 	defer reader.Close()
-	if !exchange.Audited(r) {
-		exchange.SetWriteTimeout(w, pausedTraceTimeout)
-	}
+	exchange.AllowLocalPause(w, r)
 	out, err := exchange.NewLines(w)
 	if err != nil {
 		return err
@@ -42,6 +39,3 @@ func (s *Server) postTrace(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 }
-
-// pausedTraceTimeout is how long a local reader, such as a pager, may take nothing.
-const pausedTraceTimeout = 24 * time.Hour

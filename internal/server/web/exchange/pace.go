@@ -94,10 +94,13 @@ func Begun(w http.ResponseWriter) bool {
 	return ok && t.begun
 }
 
-// SetWriteTimeout changes how long the reader of one reply may take nothing.
-func SetWriteTimeout(w http.ResponseWriter, timeout time.Duration) {
-	if t, ok := w.(*tracked); ok {
-		t.timeout = timeout
+// pauseTimeout is how long a local reader, such as a pager, may take nothing.
+const pauseTimeout = 24 * time.Hour
+
+// AllowLocalPause lets the reader of one reply take nothing for pauseTimeout, if it is on this machine.
+func AllowLocalPause(w http.ResponseWriter, r *http.Request) {
+	if t, ok := w.(*tracked); ok && !Audited(r) {
+		t.timeout = pauseTimeout
 	}
 }
 

@@ -43,7 +43,8 @@ func wantsAcks(q url.Values, browse, must bool) (bool, error) {
 
 // duplex lets a stream be refused while its sender has more to say: otherwise net/http reads the body to its end first, and
 // the two sides wait for each other.
-func duplex(w http.ResponseWriter) {
+func duplex(w http.ResponseWriter, r *http.Request) {
+	exchange.AllowLocalPause(w, r)
 	_ = http.NewResponseController(w).EnableFullDuplex() // newStream says it where it cannot be
 	w.Header().Set("Connection", "close")
 }

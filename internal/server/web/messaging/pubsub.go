@@ -71,7 +71,7 @@ func (s *Service) postPublication(w http.ResponseWriter, r *http.Request) error 
 
 // postPublish publishes frames as they arrive, as postPut puts them.
 func (s *Service) postPublish(w http.ResponseWriter, r *http.Request) error {
-	duplex(w)
+	duplex(w, r)
 	q := r.URL.Query()
 	md, err := putDescriptor(q)
 	if err != nil {
@@ -99,7 +99,7 @@ const idleGet = 5 * time.Second
 // postSubscribe subscribes and sends publications until count have been sent, or none came for wait milliseconds. A
 // durable subscription is made or resumed, and stays.
 func (s *Service) postSubscribe(w http.ResponseWriter, r *http.Request) error {
-	duplex(w)
+	duplex(w, r)
 	q := r.URL.Query()
 	sd, err := subscriptionOf(q)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // postRequest puts one frame as postPut does, and then sends its reply as postGet does. A dynamic reply queue ends with the HTTP request,
 // unless it is permanent and still has a message.
 func (s *Service) postRequest(w http.ResponseWriter, r *http.Request) error {
-	duplex(w)
+	duplex(w, r)
 	q := r.URL.Query()
 	md, err := putDescriptor(q)
 	if err != nil {

@@ -91,7 +91,7 @@ func putDescriptor(q url.Values) (*mqi.MD, error) {
 
 // postPut puts frames as they arrive.
 func (s *Service) postPut(w http.ResponseWriter, r *http.Request) error {
-	duplex(w)
+	duplex(w, r)
 	q := r.URL.Query()
 	md, err := putDescriptor(q)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // postGet gets or browses messages until none is there, or count have been sent. Messages are got under syncpoint and
 // committed when the reader has acknowledged them (ack.go): a reader that goes away loses nothing.
 func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
-	duplex(w)
+	duplex(w, r)
 	q := r.URL.Query()
 	g, err := s.newGetter(r)
 	if err != nil {
@@ -116,6 +116,7 @@ type getter struct {
 	base  qmgr.Mark   // end of what is committed
 
 	progress bool // report each commit
+	widens   bool // see window
 }
 
 // listen begins to follow the reader's acknowledgements. The caller must call the result.
@@ -124,6 +125,7 @@ func (g *getter) listen(w http.ResponseWriter, ack bool) (stop func()) {
 		return func() {}
 	}
 	g.acks, g.progress = readAcks(g.r), g.r.URL.Query().Get("progress") == "yes"
+	g.widens = g.progress && exchange.Audited(g.r)
 	over := make(chan struct{})
 	broken := exchange.EndReads(w, over)
 	return func() {
@@ -203,16 +205,23 @@ func (g *getter) close() error {
 	return g.out.End(g.n, err)
 }
 
-// window commits what is acknowledged by half windows, and lets no more than a batch be on its way.
+// maxWindow is how many messages may be on their way to a remote reader that is told which of them are in doubt.
+const maxWindow = 1000
+
+// window commits what is acknowledged by half windows. A window is a batch, but grows for a remote reader that has taken many.
 func (g *getter) window() error {
-	if g.open < batch/2 {
+	half := batch / 2
+	if g.widens {
+		half = min(max(half, g.taken/20), maxWindow/2)
+	}
+	if g.open < half {
 		return nil
 	}
 	if err := g.out.Flush(); err != nil {
 		return err
 	}
 	g.open = 0
-	return g.settle(max(g.taken, g.n-batch/2))
+	return g.settle(max(g.taken, g.n-half))
 }
 
 // stopped ends the stream where a call was refused: what was got before it is the reader's, as when a queue is empty. Without

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/authtest"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+// addNginx adds the context @nginx, which passes through nginx with its default settings.
+func (r *remoteRig) addNginx(t *testing.T) {
+	program, err := exec.LookPath("nginx")
+	if err != nil {
+		t.Skip("nginx is not installed")
+	}
+	cert, address := authtest.NewCA(t).Issue("gateway", nil), testnet.FreeAddr(t)
+	r.write("gateway.pem", cert.PEM)
+	r.write("nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
+http { access_log off; ssl_certificate gateway.pem; ssl_certificate_key gateway.pem;
+client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
+server { listen %s ssl; location / { proxy_pass https://%s; } } }`, address, r.https))
+	nginx := r.start(exec.CommandContext(t.Context(), program, "-p", r.home, "-e", "stderr", "-c", "nginx.conf"))
+	t.Cleanup(func() { t.Log(nginx.wait().stderr) })
+	testnet.Eventually(t, "nginx", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	r.must(fmt.Sprintf("qmgrd context add nginx --url %s --user ops --password-file password --fingerprint %s", address,
+		tlsconfig.Fingerprint(&cert.Certificate)), "")
+}
+
+// everyKind is a file for dmpmqmsg with a plain, a grouped, a segmented, an EBCDIC and an empty message.
+const everyKind = `A FMT MQSTR
+S "plain"
+A VER 2
+A GRP 4731
+A MSF 8
+A FMT MQSTR
+S "grouped"
+A VER 2
+A GRP 4732
+A MSF 2
+A FMT MQSTR
+S "seg"
+A VER 2
+A GRP 4732
+A OFF 3
+A MSF 6
+A FMT MQSTR
+S "ment"
+A VER 2
+A GRP 00
+A OFF 0
+A MSF 0
+A CCS 500
+A FMT MQSTR
+X C1C2C3
+A CCS 1208
+A FMT MQSTR
+S ""
+`
+
+const everyKindPrinted = "plain\ngrouped\nseg\nment\n\xc1\xc2\xc3\n\njms\n"
+
+// messagingCommands run with every kind of message on Q, which a JMS message follows. left is what browse then prints.
+var messagingCommands = []struct {
+	line, stdin, shows, left string
+	code                     int
+}{
+	{line: "browse QM Q", shows: everyKindPrinted, left: everyKindPrinted},
+	{line: "browse QM Q --json", shows: `"msgFlags":8`, left: everyKindPrinted},
+	{line: "browse QM Q --decode", shows: "grouped", left: everyKindPrinted},
+	{line: "get QM Q", shows: everyKindPrinted},
+	{line: "get QM Q --json", shows: `"colour":"red"`},
+	{line: "get QM Q --raw", shows: "\nRFH "},
+	{line: "get QM Q --file --count 4", shows: "plaingroupedsegment", left: "\xc1\xc2\xc3\n\njms\n"},
+	{line: "get QM Q --count 8", shows: everyKindPrinted, code: 10},
+	{line: "get QM Q --correlid 01", left: everyKindPrinted},
+	{line: "get QM NONE", code: 10, left: everyKindPrinted},
+	{line: "put QM Q --json --priority 0 --persistent", stdin: "a\n\nb\n", shows: "messageId", left: everyKindPrinted + "a\n\nb\n"},
+	{line: "put QM Q --property JMSType=t --property n:int=1 a", left: everyKindPrinted + "a\n"},
+	{line: "put QM Q --file", stdin: strings.Repeat("\xff", 2<<20), left: everyKindPrinted + strings.Repeat("\xff", 2<<20) + "\n"},
+	{line: "put QM Q", stdin: strings.Repeat("a\n", 5), code: 10, left: everyKindPrinted + "a\na\na\n"},
+	{line: "publish QM to/q", stdin: "a\n\n", left: everyKindPrinted + "a\n\n"},
+	{line: "subscribe QM retained --count 1", shows: "news\n", left: everyKindPrinted},
+	{line: "subscribe QM retained --count 2 --wait 0.01 --json", shows: `"MQIsRetained":true`, code: 10, left: everyKindPrinted},
+	{line: "request QM ECHO --wait 60", stdin: "a\n\nb\n", shows: "a\n\nb\n", left: everyKindPrinted},
+}
+
+// perRun matches what differs between two runs, or names the caller.
+var perRun = regexp.MustCompile(`[0-9a-fA-F]{48,64}|"(putDate|putTime|userIdentifier|putApplType)":"?\w*|Put(Date|Time): .*`)
+
+func TestMessagingCommandsAgreeOverEveryTransport(t *testing.T) {
+	testtier.Long(t)
+	r, ways := newConsumerRig(t)
+	r.addGateway(unchanged)
+	r.mqsc("ALTER QLOCAL(Q) MAXDEPTH(10)\nDEFINE SUB(S) TOPICSTR('to/q') DEST(Q)")
+	r.must("qmgrd publish QM1 retained news --retain", "")
+	r.write("kinds", everyKind)
+	r.must("dmpmqmsg -m QM1 -f kinds -o Q", "")
+	r.must("qmgrd put QM1 Q jms --property JMSType=t --property colour=red", "")
+	r.must("dmpmqmsg -m QM1 -I Q -f all", "")
+	local := map[int]string{}
+	for _, way := range append(ways, "@gw", "@nginx") {
+		t.Run(way, func(t *testing.T) {
+			if way == "@nginx" {
+				r.addNginx(t)
+			}
+			for i, c := range messagingCommands {
+				r.must("dmpmqmsg -m QM1 -f all -o Q", "")
+				got := r.run("qmgrd "+strings.Replace(c.line, "QM", way, 1), c.stdin)
+				descriptors := r.must("qmgrd browse QM1 Q --json", "")
+				left := r.must("qmgrd get QM1 Q", "")
+				if got.code != c.code || !strings.Contains(got.stdout, c.shows) || left != c.left {
+					t.Errorf("%s: %.2000v\nleft %.200q", c.line, got, left)
+				}
+				seen := perRun.ReplaceAllString(got.stdout+descriptors, "")
+				if way == "QM1" {
+					local[i] = seen
+				} else if seen != local[i] {
+					t.Errorf("%s\nlocal: %.5000q\nhere:  %.5000q", c.line, local[i], seen)
+				}
+			}
+		})
+	}
+}
+
+func TestOtherCommandsWorkThroughNginx(t *testing.T) {
+	testtier.Long(t)
+	r := newRemoteRig(t)
+	r.addNginx(t)
+	r.furnish()
+	for _, c := range remoteCommands {
+		if got := r.runOn("@nginx", c); got.code != c.code || !strings.Contains(got.String(), c.shows) {
+			t.Errorf("%s should show %q and exit with %d: %v", c.line, c.shows, c.code, got)
+		}
+	}
+}
+
+func numberedLines(count, size int) string {
+	var lines strings.Builder
+	for i := range count {
+		fmt.Fprintf(&lines, "%0*d\n", size, i)
+	}
+	return lines.String()
+}
+
+// The link passes a part of the replies, and then nothing, but stays open.
+func TestStalledLinkEndsACommandAndItsLocks(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	r, all := newRemoteRig(t), numberedLines(1000, 1000)
+	r.patience = 10 * time.Minute
+	r.mqsc("DEFINE QLOCAL(Q) DEFPSIST(YES)")
+	r.must("qmgrd put QM1 Q", all)
+	get, output := r.startPiped("qmgrd get @ops Q")
+	first := make([]byte, len(all)/2)
+	if _, err := io.ReadFull(output, first); err != nil {
+		t.Fatal(err)
+	}
+	r.link.Mute(true, true)
+	rest, _ := io.ReadAll(output)
+	printed, got := string(first)+string(rest), get.wait()
+	doubt := regexp.MustCompile(`no reply arrived for.*messages (\d+) to \d+ of the output may be`).FindStringSubmatch(got.stderr)
+	if got.code != 10 || doubt == nil {
+		t.Fatal(got)
+	}
+	testnet.Eventually(t, "the backout", func() bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS(Q) IPPROCS"), "IPPROCS(0)") })
+	left := r.must("qmgrd get QM1 Q", "")
+	firstInDoubt, _ := strconv.Atoi(doubt[1])
+	seen, removed := strings.Count(printed, "\n"), 1000-strings.Count(left, "\n")
+	if !strings.HasPrefix(all, printed) || !strings.HasSuffix(all, left) || removed > seen || removed < firstInDoubt-1 {
+		t.Errorf("%d were printed and %d removed: %v", seen, removed, got)
+	}
+}
+
+func TestReaderMayPauseForTwoMinutes(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	r, ways := newConsumerRig(t)
+	all := numberedLines(60, 100_000) // more than the buffers hold
+	r.patience = 10 * time.Minute
+	var resume []func()
+	for i, way := range ways {
+		queue := fmt.Sprint("Q", i)
+		r.mqsc("DEFINE QLOCAL(" + queue + ")")
+		r.must("qmgrd put QM1 "+queue, all)
+		get, output := r.startPiped("qmgrd get " + way + " " + queue)
+		resume = append(resume, func() {
+			printed, _ := io.ReadAll(output)
+			if got := get.wait(); got.code != 0 || string(printed) != all || r.must("qmgrd browse QM1 "+queue, "") != "" {
+				t.Errorf("%s printed %d of %d bytes: %v", way, len(printed), len(all), got)
+			}
+		})
+	}
+	time.Sleep(2 * time.Minute)
+	for _, finish := range resume {
+		finish()
+	}
+}
