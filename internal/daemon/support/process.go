@@ -51,8 +51,15 @@ func writeRelease(w io.Writer, s Source) error {
 	return err
 }
 
+// maxSingleStacks limits the goroutines that are listed one by one, for which the runtime buffers up to 64 MiB with the process paused.
+const maxSingleStacks = 1000
+
 func writeGoroutines(w io.Writer) error {
+	level, write := 2, writeStacks
+	if runtime.NumGoroutine() > maxSingleStacks {
+		level, write = 1, writeCountedStacks
+	}
 	var stacks limitedBuffer
-	err := pprof.Lookup("goroutine").WriteTo(&stacks, 2)
-	return cmp.Or(writeStacks(w, bytes.Split(stacks.data, []byte("\n"))), err)
+	err := pprof.Lookup("goroutine").WriteTo(&stacks, level)
+	return cmp.Or(write(w, bytes.Split(stacks.data, []byte("\n"))), err)
 }

@@ -3,6 +3,7 @@ package support
 import (
 	"bufio"
 	"bytes"
+	"fmt"
 	"io"
 	"regexp"
 )
@@ -12,6 +13,9 @@ var (
 	stackHeading = regexp.MustCompile(`^(goroutine \d+ [\w =]*\[[\w ,.()]+|fatal error: [\w :]+$|SIG[A-Z]+: [a-z ]+$|` +
 		`panic: (runtime error: [a-z ]+)?)`)
 	stackPlace = regexp.MustCompile(`[\w./@+-]+\.(go|s):\d+`)
+
+	countedHeading = regexp.MustCompile(`^(\d+) @`)
+	countedFrame   = regexp.MustCompile(`^#\t0x[0-9a-f]+\t(.+)\+0x[0-9a-f]+\t+(.+:\d+)$`)
 )
 
 // writeStacks writes the stack traces among lines. It omits the arguments of calls, which can hold a few bytes of any data.
@@ -34,6 +38,19 @@ func writeStacks(w io.Writer, lines [][]byte) error {
 			function = function[:at]
 		}
 		_, _ = out.WriteString(string(function) + "\n\t" + string(place) + "\n")
+	}
+	return out.Flush()
+}
+
+// writeCountedStacks is writeStacks for a profile that has each distinct stack once. It omits labels.
+func writeCountedStacks(w io.Writer, lines [][]byte) error {
+	out := bufio.NewWriter(w) // Flush reports its errors
+	for _, line := range lines {
+		if heading := countedHeading.FindSubmatch(line); heading != nil {
+			fmt.Fprintf(out, "\ngoroutines with this stack: %s\n", heading[1])
+		} else if frame := countedFrame.FindSubmatch(line); frame != nil {
+			fmt.Fprintf(out, "%s\n\t%s\n", frame[1], frame[2])
+		}
 	}
 	return out.Flush()
 }

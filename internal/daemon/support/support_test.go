@@ -73,7 +73,8 @@ func FuzzAnyFileIsRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var names filter
 		err := errors.Join(names.writeLog(io.Discard, text), names.writeErrorLog(io.Discard, text), writeChanges(io.Discard, text),
-			writeINI(io.Discard, text), writeStacks(io.Discard, bytes.Split(text, []byte("\n"))))
+			writeINI(io.Discard, text), writeStacks(io.Discard, bytes.Split(text, []byte("\n"))),
+			writeCountedStacks(io.Discard, bytes.Split(text, []byte("\n"))))
 		if err != nil {
 			t.Error(err)
 		}
@@ -101,5 +102,20 @@ func TestALargePartIsCutAndReported(t *testing.T) {
 	p.run()
 	if list := contents("QM1", []part{p}); len(p.data) != maxPart || !bytes.Contains(list, []byte("larger than 16 MiB")) {
 		t.Errorf("%d bytes:\n%s", len(p.data), list)
+	}
+}
+
+func TestManyGoroutinesAreCountedByStack(t *testing.T) {
+	for range maxSingleStacks {
+		go func() { <-t.Context().Done() }()
+	}
+	var out strings.Builder
+	if err := writeGoroutines(&out); err != nil {
+		t.Fatal(err)
+	}
+	text := out.String()
+	if !strings.Contains(text, "support.TestManyGoroutinesAreCountedByStack\n\t") || !strings.Contains(text, "support_test.go:") ||
+		!strings.Contains(text, "goroutines with this stack: ") || strings.Count(text, "\n") > maxSingleStacks {
+		t.Error(text)
 	}
 }
