@@ -51,12 +51,13 @@ func CopiesOnWrite(path string) bool {
 	return err == nil && flags&noCopyOnWrite == 0
 }
 
-// DisableCopyOnWrite makes btrfs overwrite in place the files that are created in dir from now on. Elsewhere it does nothing.
+// DisableCopyOnWrite makes btrfs overwrite in place the files that are created in dir from now on, or dir itself if it is
+// an empty file. Elsewhere it does nothing.
 func DisableCopyOnWrite(dir string) error {
 	if !CopiesOnWrite(dir) {
 		return nil
 	}
-	f, err := os.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
+	f, err := os.OpenFile(dir, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func readState(dir string) (State, error) {
 	return s, json.Unmarshal(b, &s)
 }
 
-// stateSize is what qmstatus.json always has, so that a full disk does not keep a manager from saying how it ended.
+// stateSize is what each write of qmstatus.json overwrites, so that a full disk does not keep a manager from saying how it ended.
 const stateSize = 128
 
 // WriteState overwrites qmstatus.json. It is not synced: what it says of a machine that lost power is not asked for,
@@ -98,6 +98,33 @@ func WriteState(dir string, s State) error {
 	}
 	_, err = f.WriteAt(b, 0)
 	return errors.Join(err, f.Close())
+}
+
+// stateBlock is too long for btrfs to keep in its metadata, where each write needs new space.
+const stateBlock = 4096
+
+// ReserveState replaces a short qmstatus.json by one that btrfs too can overwrite on a full volume. After an error the old one stays.
+func ReserveState(dir string) error {
+	path := filepath.Join(dir, StateName)
+	state, err := os.ReadFile(path)
+	if err != nil || len(state) >= stateBlock && !vfs.CopiesOnWrite(path) {
+		return err
+	}
+	next := path + ".new"
+	_ = os.Remove(next) // left by a crash; otherwise the open fails
+	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(next)
+	err = vfs.DisableCopyOnWrite(next)
+	if err == nil {
+		_, err = f.Write(append(state, bytes.Repeat([]byte{' '}, max(0, stateBlock-len(state)))...))
+	}
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(next, path)
 }
 
 // Find returns the folder of a manager that exists.
