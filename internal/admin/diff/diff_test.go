@@ -67,7 +67,8 @@ func TestSecretsAreComparedButNotShown(t *testing.T) {
 	const define = "DEFINE CHANNEL(C) CHLTYPE(CLNTCONN) CONNAME('127.0.0.1') REPLACE "
 	n.MQSC(define + "PASSWORD('hush1')")
 	expect(t, n, define+"PASSWORD('hush1')", 0)
-	expect(t, n, define, 2, "PASSWORD(********) -> PASSWORD()  reset by REPLACE")
+	expect(t, n, define, 0)
+	expect(t, n, define+"USERID('other')", 2, "PASSWORD(********) -> PASSWORD()  reset by REPLACE")
 	r := n.Diff(define + "PASSWORD('hush2')\nALTER QMGR KEYRPWD('hush3')\nDEFINE CHANNEL(C) CHLTYPE(CLNTCONN) PASSWORD('hush4')\nALTER QMGR KEYRPWD(hush 5\nALTER QMGR KEYRPDW('hush6')")
 	encoded, _ := json.Marshal(r)
 	if all := strings.ToLower(string(encoded)); len(r.Changes) != 2 || len(r.Failures) != 3 || strings.Contains(all, "hush") || strings.Contains(all, "$") {

@@ -36,6 +36,7 @@ func (x *Request) define() *attr.Reply {
 	x.applyParams(d)
 	if old != nil {
 		x.keepFixed(d, old)
+		x.keepSecrets(d, old)
 	}
 	if r := x.check(d, old, o); r != nil {
 		return r
@@ -150,6 +151,21 @@ func (x *Request) applyParams(d *objdef.Def) {
 		x.c.MarkRead(p.Key)
 	}
 	d.FixNPMClass()
+}
+
+// keepSecrets copies into a replacement the passwords that the command omits, as an export does. A password is not kept for another
+// server or user, because the command's author could then have it sent to a server of their choice.
+func (x *Request) keepSecrets(d, old *objdef.Def) {
+	for _, key := range []string{"CONNAME", "LDAPUSER", "USERID", "SECCOMM"} {
+		if d.Get(key) != old.Get(key) {
+			return
+		}
+	}
+	for i := range d.Schema.Attrs {
+		if a := &d.Schema.Attrs[i]; a.Hidden && d.Val(i) == "" && !x.c.Has(a.Name) {
+			d.SetVal(i, old.Val(i))
+		}
+	}
 }
 
 // keepFixed copies into a replacement the attributes that cannot change, unless the command names them. A topic or a
