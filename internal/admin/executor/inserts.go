@@ -37,8 +37,16 @@ func (x *Request) expandInserts() *attr.Reply {
 	if name, ok := x.clusterSenderName(); ok {
 		c.Name = name
 	}
+	// A plus sign is an ordinary character in a subscription's name and topic string, so unknown words stay.
+	subscription := c.Object == "SUB" || c.Object == "SBSTATUS"
+	if subscription {
+		c.Name = attr.ReplaceInserts(c.Name, x.insertValue)
+	}
 	for i := range c.Params {
 		p := &c.Params[i]
+		if subscription && (p.Key == "TOPICSTR" || p.Key == "LIKE") {
+			p.Val = attr.ReplaceInserts(p.Val, x.insertValue)
+		}
 		if p.Attr == nil || !p.HasValue || !p.Attr.TakesInserts() {
 			continue
 		}
