@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,14 +68,21 @@ func hasClientID(m *qmgr.Manager, t discard.Tally) bool {
 	return d != nil && (d.Get("CHLTYPE") == "AMQP" || d.Get("CHLTYPE") == "MQTT")
 }
 
+// dynamicSuffix matches what replaces the asterisk in the name of a dynamic queue.
+var dynamicSuffix = regexp.MustCompile(`[0-9A-F]{15,16}$`)
+
 // byCause joins the tallies of AMQP and MQTT logins that differ only in their application, because a client may have a new id for
-// each connection. The latest tally comes first, in the argument and in the result.
+// each connection. It also joins those that differ only in the generated part of a dynamic queue's name.
+// The latest tally comes first, in the argument and in the result.
 func byCause(m *qmgr.Manager, all []discard.Tally) (joined []discard.Tally) {
 	index, applications := map[discard.Tally]int{}, map[int][]string{}
 	for _, t := range all {
 		cause := discard.Tally{Decision: t.Decision, Detail: t.Detail}
 		if hasClientID(m, t) {
 			cause.Application = ""
+		}
+		if generated := dynamicSuffix.FindString(t.Object); generated != "" {
+			cause.Object, cause.Detail = strings.TrimSuffix(t.Object, generated), strings.ReplaceAll(t.Detail, generated, "")
 		}
 		i, known := index[cause]
 		if known {
@@ -83,7 +91,9 @@ func byCause(m *qmgr.Manager, all []discard.Tally) (joined []discard.Tally) {
 			i = len(joined)
 			index[cause], joined = i, append(joined, t)
 		}
-		applications[i] = append(applications[i], cmp.Or(t.Application, unnamed))
+		if name := cmp.Or(t.Application, unnamed); !slices.Contains(applications[i], name) {
+			applications[i] = append(applications[i], name)
+		}
 	}
 	for i := range joined {
 		joined[i].Application = Some(applications[i])
