@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/attrvalue"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
@@ -37,7 +38,10 @@ func (c *Conn) Set(ctx context.Context, n Handle, selectors, ints []int32, chars
 	if rc != 0 {
 		return fail(rc)
 	}
-	err = c.m.changeQueue(c.withActor(ctx, "MQSET"), c.who, h.res.path[0].Name, values)
+	if changelog.ActorOf(ctx).Origin == "" { // a channel names the user who has started or stopped it
+		ctx = c.withActor(ctx, "MQSET")
+	}
+	err = c.m.changeQueue(ctx, c.who, h.res.path[0].Name, values)
 	c.handleDone(statistics.Set, h, h.objType, err)
 	return err
 }

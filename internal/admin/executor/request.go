@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 
@@ -67,6 +68,25 @@ func (x *Request) Actor() changelog.Actor {
 // LogChange records a change that the command has made outside the queue manager's own definitions.
 func (x *Request) LogChange(old, next *objdef.Def) {
 	x.m.ChangeLog().Definition(x.Actor(), old, next, 0)
+}
+
+// logOperation records a successful command that changes no definition, but has a lasting effect or applies changed security settings.
+func (x *Request) logOperation() {
+	if x.c == nil || x.Scratch() != nil { // a copy of a group's definition, or a preview
+		return
+	}
+	e := changelog.Entry{Type: x.c.Object, Name: x.c.Name}
+	switch x.c.Verb + " " + x.c.Object {
+	case "START CHANNEL", "START FLOW":
+		e.Action = changelog.Start
+	case "STOP CHANNEL", "STOP FLOW":
+		e.Action = changelog.Stop
+	case "REFRESH SECURITY":
+		e.Action, e.Name = changelog.Refresh, cmp.Or(x.c.Peek("TYPE"), "*")
+	default:
+		return
+	}
+	x.m.ChangeLog().Record(x.Actor(), e)
 }
 
 // LogDiscard records that the command has discarded messages of an object.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // minRetryWait keeps SHORTTMR(0) from spinning.
@@ -175,7 +176,7 @@ func (a *agent) retry(d *definition, f *failure) bool {
 		a.ch.command.Lock()
 		defer a.ch.command.Unlock()
 		a.quiesce(f)
-		a.logError(a.e.markStopped(a.ch, d))
+		a.logError(a.e.markStopped(changelog.Actor{}, a.ch, d))
 		a.e.logf(a.snapshot().endpoint, disabled.id, "is stopped and will not retry. Fix the cause, then use START CHANNEL")
 		return false
 	}
@@ -241,7 +242,7 @@ func (a *agent) unregister() State {
 		return Stopped
 	}
 	if !errors.Is(context.Cause(a.stopping), errShutdown) {
-		a.logError(e.markEnabled(ch, false))
+		a.logError(e.markEnabled(changelog.Actor{}, ch, false))
 	}
 	return Inactive
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 const (
@@ -107,7 +108,7 @@ func (e *Engine) startCommand(r *executor.Request, ch *channel, d *definition) *
 		return replyInUse(ch)
 	}
 	ch.starts.Add(1)
-	err := e.markEnabled(ch, d.calls() && d.typ.sends() && !d.typ.clustered())
+	err := e.markEnabled(r.Actor(), ch, d.calls() && d.typ.sends() && !d.typ.clustered())
 	if err == nil && d.calls() {
 		for _, a := range e.agentsOf(ch) {
 			a.update((*status).recovered)
@@ -142,7 +143,7 @@ func (e *Engine) stopCommand(r *executor.Request, ch *channel, d *definition) *a
 	if some {
 		end()
 	} else {
-		changed, err = e.stopAll(ch, d, wanted != Inactive, end)
+		changed, err = e.stopAll(r.Actor(), ch, d, wanted != Inactive, end)
 	}
 	if err != nil {
 		return outcome(r, err)
@@ -160,17 +161,17 @@ func (e *Engine) stopCommand(r *executor.Request, ch *channel, d *definition) *a
 
 // stopAll ends a channel's instances by calling end, and leaves it STOPPED or INACTIVE. It reports whether the channel has
 // entered or left the state STOPPED.
-func (e *Engine) stopAll(ch *channel, d *definition, stopped bool, end func()) (changed bool, err error) {
+func (e *Engine) stopAll(by changelog.Actor, ch *channel, d *definition, stopped bool, end func()) (changed bool, err error) {
 	ch.command.Lock()
 	defer ch.command.Unlock()
 	changed = stopped != e.controlOf(ch).Stopped
 	end() // first, so that a sender does not take its disabled queue for an error
 	if !stopped {
 		defer e.qm.Retrigger(d.xmitQ)
-		return changed, e.markEnabled(ch, false)
+		return changed, e.markEnabled(by, ch, false)
 	}
 	defer end() // a partner may have called meanwhile
-	return changed, e.markStopped(ch, d)
+	return changed, e.markStopped(by, ch, d)
 }
 
 func (a *agent) stop(mode string) {
@@ -239,7 +240,7 @@ func (e *Engine) deleteCommand(r *executor.Request, ch *channel, d *definition) 
 	if refusal := e.checkDelete(r, ch); refusal != nil {
 		return refusal
 	}
-	if err := e.restoreQueue(ch); err != nil {
+	if err := e.restoreQueue(r.Actor(), ch); err != nil {
 		return outcome(r, err)
 	}
 	return r.Builtin()

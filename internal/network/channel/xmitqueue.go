@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // checkXmitQ reports why a sending channel cannot use its transmission queue.
@@ -27,7 +28,7 @@ func (e *Engine) checkXmitQ(d *definition) error {
 
 // markStopped makes a channel STOPPED, and sets GET(DISABLED) and NOTRIGGER on a transmission queue that no other channel is
 // using. The record is written first, so that START undoes the change even after a crash. The caller holds ch.command.
-func (e *Engine) markStopped(ch *channel, d *definition) error {
+func (e *Engine) markStopped(by changelog.Actor, ch *channel, d *definition) error {
 	q := e.lookup(objdef.ClassQueue, d.xmitQ)
 	owned := q != nil && q.Get("USAGE") == "XMITQ" && !d.typ.clustered() && !e.servedByAnother(d)
 	err := e.updateControl(ch, func(c *controlRecord) {
@@ -41,7 +42,7 @@ func (e *Engine) markStopped(ch *channel, d *definition) error {
 	if err != nil {
 		return err
 	}
-	return e.setQueue(e.controlOf(ch), mqi.MQQA_GET_INHIBITED, mqi.MQTC_OFF)
+	return e.setQueue(by, e.controlOf(ch), mqi.MQQA_GET_INHIBITED, mqi.MQTC_OFF)
 }
 
 func (e *Engine) servedByAnother(d *definition) bool {
@@ -54,19 +55,19 @@ func (e *Engine) servedByAnother(d *definition) bool {
 }
 
 // markEnabled undoes markStopped. The caller holds ch.command.
-func (e *Engine) markEnabled(ch *channel, resume bool) error {
-	if err := e.restoreQueue(ch); err != nil {
+func (e *Engine) markEnabled(by changelog.Actor, ch *channel, resume bool) error {
+	if err := e.restoreQueue(by, ch); err != nil {
 		return err
 	}
 	return e.updateControl(ch, func(c *controlRecord) { *c = controlRecord{Resume: resume, Reset: c.Reset} })
 }
 
-func (e *Engine) restoreQueue(ch *channel) error {
-	return e.setQueue(e.controlOf(ch), mqi.MQQA_GET_ALLOWED, mqi.MQTC_ON)
+func (e *Engine) restoreQueue(by changelog.Actor, ch *channel) error {
+	return e.setQueue(by, e.controlOf(ch), mqi.MQQA_GET_ALLOWED, mqi.MQTC_ON)
 }
 
-// setQueue sets the attributes that a control record lists.
-func (e *Engine) setQueue(c controlRecord, get, trigger int32) error {
+// setQueue sets the attributes that a control record lists. The change log attributes that to by, unless it is zero.
+func (e *Engine) setQueue(by changelog.Actor, c controlRecord, get, trigger int32) error {
 	var selectors, values []int32
 	if c.RestoreGet {
 		selectors, values = append(selectors, mqi.MQIA_INHIBIT_GET), append(values, get)
@@ -82,5 +83,5 @@ func (e *Engine) setQueue(c controlRecord, get, trigger int32) error {
 		return err
 	}
 	defer conn.Break()
-	return conn.Set(context.Background(), h, selectors, values, nil)
+	return conn.Set(changelog.WithActor(context.Background(), by), h, selectors, values, nil)
 }

@@ -26,6 +26,9 @@ const (
 	Alter   Action = "change"
 	Delete  Action = "delete"
 	Discard Action = "discard" // of messages; the object stays
+	Start   Action = "start"
+	Stop    Action = "stop"
+	Refresh Action = "refresh"
 )
 
 // Actor is who made a change, and by which way.
