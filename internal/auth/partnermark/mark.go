@@ -38,7 +38,8 @@ func Channel(md *mqi.MD) (name string, marked bool) {
 // Explain gives the cause and remedy of a refusal.
 func Explain(channel string) string {
 	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER, or whose user could not deliver it. To allow it, "+
-		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again", channel)
+		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again",
+		channel)
 }
 
 // Set marks a descriptor.

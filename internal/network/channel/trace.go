@@ -33,7 +33,8 @@ func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, w
 	if target.Topic != "" {
 		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, target.Topic
 	}
-	t := e.traceHop(ctx, c, nil, od, mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, md, route.Trace{Budget: route.MaxBranches, Size: target.Size}, "")
+	t := e.traceHop(ctx, c, nil, od, mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, md,
+		route.Trace{Budget: route.MaxBranches, Size: target.Size}, "")
 	id, start, reports := hex.EncodeToString(md.MsgID[:]), t.Hops, route.Reports{}
 	for deadline := e.clk.Now().Add(wait); ; {
 		var complete bool

@@ -69,7 +69,8 @@ func TestDeletedUserCannotBeAsserted(t *testing.T) {
 	r.addUser("clerk")
 	r.grant("PRINCIPAL('clerk')")
 	check(t, qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { u.Delete("clerk"); return nil }))
-	r.MQSC("ALTER CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER(' ')\nALTER AUTHINFO(FILE) AUTHTYPE(IDPWOS) CHCKCLNT(REQDADM)\nALTER QMGR CONNAUTH(FILE)")
+	r.MQSC("ALTER CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER(' ')")
+	r.MQSC("ALTER AUTHINFO(FILE) AUTHTYPE(IDPWOS) CHCKCLNT(REQDADM)\nALTER QMGR CONNAUTH(FILE)")
 	r.addUser("other") // rewrites the file
 	if err := r.asserting("clerk", ""); !errors.Is(err, client.NotAuthorized) {
 		t.Errorf("got %v", err)

@@ -165,6 +165,7 @@ DEFINE ESQL(E) SOURCE('DECLARE k CONSTANT CHAR ''%[1]s'';') REPLACE
 	r.MQSC("SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('monitors') AUTHADD(INQ)")
 	lacks(t, get(200, "/qmgrd/export?export=object"), "PAYROLL")
 	lacks(t, get(200, "/qmgrd/changes?object=PAYROLL"), "QLOCAL")
-	lacks(t, get(403, "/qmgrd/explain?queue=ORDERS")+r.diffAs(403, "monitor", "/qmgrd/diff", "")+r.diffAs(403, "monitor", "/qmgrd/drift", ""), "PAYROLL")
+	lacks(t, get(403, "/qmgrd/explain?queue=ORDERS")+r.diffAs(403, "monitor", "/qmgrd/diff", "")+
+		r.diffAs(403, "monitor", "/qmgrd/drift", ""), "PAYROLL")
 	r.WaitLog("AMQ8077W", "monitor lacks DSP for QUEUE PAYROLL")
 }

@@ -76,8 +76,8 @@ REFRESH SECURITY TYPE(CONNAUTH)`},
 		mqsc: "SET CHLAUTH(CH) TYPE(BLOCKUSER) USERLIST('nobody')"},
 	{name: "asserted user with a password", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "device"},
 		prepare: func(s *server) { s.requirePasswords(auth.CheckAdmins, "device") }},
-	{name: "asserted user who was deleted", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)", client: hello{id: "device"},
-		prepare: func(s *server) {
+	{name: "asserted user who was deleted", only: "AMQP MQTT WebSocket", attributes: "MCAUSER(' ') USECLTID(YES)",
+		client: hello{id: "device"}, prepare: func(s *server) {
 			s.requirePasswords(auth.CheckAdmins, "device")
 			must(s.t, qmdir.EditUsers(s.DataDir, s.Name, func(table *auth.Users) error { table.Delete("device"); return nil }))
 			s.MQSC("REFRESH SECURITY")

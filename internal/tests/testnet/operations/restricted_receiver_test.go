@@ -73,8 +73,8 @@ func TestPartnerThatMayLookChangesNothing(t *testing.T) {
 		b.MQSC("CLEAR QLOCAL(DLQ)")
 		putRemote(a, commandQueue, "B", escapeCommand(t, change))
 		planted := escapeCommand(t, change)
-		header, err := (&mqi.DLH{Reason: mqi.MQRC_Q_FULL, DestQName: commandQueue, DestQMgrName: "B", Encoding: mqi.NativeCoding(1208).Encoding,
-			CodedCharSetID: 1208, Format: planted.Format}).Append(nil, mqi.NativeCoding(1208))
+		header, err := (&mqi.DLH{Reason: mqi.MQRC_Q_FULL, DestQName: commandQueue, DestQMgrName: "B",
+			Encoding: mqi.NativeCoding(1208).Encoding, CodedCharSetID: 1208, Format: planted.Format}).Append(nil, mqi.NativeCoding(1208))
 		must(t, err)
 		planted.Format, planted.Body = mqi.MQFMT_DEAD_LETTER_HEADER, append(header, planted.Body...)
 		putRemote(a, "DLQ", "B", planted)
