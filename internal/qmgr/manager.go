@@ -285,15 +285,15 @@ func (m *Manager) logLost(err error) {
 		return
 	}
 	for _, id := range ke.Queues {
-		name := ""
+		name, why := "", "has NPMCLASS(HIGH)"
 		if o := m.catalog.ByQueueID(id); o != nil {
 			name = o.Name
 		} else if id == store.StashQID {
-			name = RetainedQueue
+			name, why = RetainedQueue, "has NPMCLASS(HIGH) or retained messages from MQTT"
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
-			Msgf("some or all of the nonpersistent messages on queue %s, which has NPMCLASS(HIGH), could not be saved at shutdown of the "+
-				"queue manager and are lost", name)
+			Msgf("some or all of the nonpersistent messages on queue %s, which %s, could not be saved at shutdown of the "+
+				"queue manager and are lost", name, why)
 	}
 }
 

@@ -6,11 +6,18 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH).
+// Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH). Those of MQTT clients always do.
+
+// applTypeMQTT is the PutApplType with which an MQTT client's nonpersistent publication is retained, here and on other queue managers.
+// It is above MQAT_USER_LAST, and subscribers never see it, because their copies have MQAT_QMGR_PUBLISH.
+const applTypeMQTT = 0x4D515454
+
+func isFromMQTT(head []byte) bool { return msghead.PutApplType(head) == applTypeMQTT }
 
 var errRetainedDuringStop = errors.New("a retained publication was replaced or cleared while they were being saved")
 
@@ -18,14 +25,13 @@ var errRetainedDuringStop = errors.New("a retained publication was replaced or c
 func closeStore(m *Manager, mode store.StopMode) error {
 	retained := m.subs.retain
 	o := m.Lookup(ClassQueue, RetainedQueue)
+	saves, high := mode != store.Preempt, o != nil && o.Queue != nil && o.Queue.savesNonpersistent()
+	discarded := retained.Nonpersistent()
 	var lost error
-	saves := mode != store.Preempt && o != nil && o.Queue != nil && o.Queue.savesNonpersistent()
 	if saves {
-		lost = retained.Save(m.opt.Store)
-	} else {
-		m.Discarded(discard.Event{Reason: discard.Stopped, Count: retained.Nonpersistent(), Object: RetainedQueue,
-			Detail: "nonpersistent retained publications"})
+		discarded, lost = retained.Save(m.opt.Store, func(head []byte) bool { return high || isFromMQTT(head) })
 	}
+	m.Discarded(discard.Event{Reason: discard.Stopped, Count: discarded, Object: RetainedQueue, Detail: "nonpersistent retained publications"})
 	err := m.opt.Store.Close(mode, func(id store.QID) bool {
 		if id != store.StashQID {
 			return m.keepNonpersistent(id)
@@ -47,8 +53,9 @@ func closeStore(m *Manager, mode store.StopMode) error {
 
 // restoreRetained is the last step of loading, so that a start that fails leaves the publications saved. It must not prevent a start.
 func (subs *Subscriptions) restoreRetained() {
-	m := subs.m
+	m, wasHigh := subs.m, false
 	err := subs.retain.Restore(m.opt.Store, m.opt.Clock.Now(), func(c *retain.Change) error {
+		wasHigh = wasHigh || !isFromMQTT(c.Head)
 		if rc := m.spillRetained(c); rc != 0 {
 			return mqi.E("restore", RetainedQueue, rc)
 		}
@@ -58,7 +65,7 @@ func (subs *Subscriptions) restoreRetained() {
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(err).Str("queue", RetainedQueue).
 			Msg("some or all of the nonpersistent retained publications that the last shutdown saved cannot be restored, and are lost")
 	}
-	if o := m.Lookup(ClassQueue, RetainedQueue); o != nil && o.Queue != nil && subs.retain.FirstRestored() > 0 {
+	if o := m.Lookup(ClassQueue, RetainedQueue); o != nil && o.Queue != nil && wasHigh && subs.retain.FirstRestored() > 0 {
 		o.Queue.restored = true
 	}
 }

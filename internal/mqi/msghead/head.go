@@ -29,6 +29,8 @@ const (
 	IDsSize     = 3 * 24
 )
 
+const headPutApplType = 22 + 8*4 // offset
+
 var ErrHead = errors.New("message header is not readable")
 
 // headTexts is the number of character fields.
@@ -161,6 +163,14 @@ func Publisher(b []byte) (application []byte, properties int) {
 		return nil, 0
 	}
 	return application, int(binary.LittleEndian.Uint32(p))
+}
+
+// PutApplType returns that field of an encoded head, or 0 if b is not one.
+func PutApplType(b []byte) int32 {
+	if len(b) < FixedSize {
+		return 0
+	}
+	return int32(binary.LittleEndian.Uint32(b[headPutApplType:]))
 }
 
 func shortField(p []byte) (f, rest []byte, ok bool) {

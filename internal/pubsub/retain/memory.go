@@ -111,6 +111,15 @@ func (p *page) entry(off uint32) (e packedEntry) {
 	return e
 }
 
+// head returns the entry's head, which may be in buf.
+func (e packedEntry) head(buf []byte) []byte {
+	head := append(append(slices.Grow(buf[:0], 1+len(e.like)+len(e.rest)), e.like...), e.rest...)
+	for mask, words := e.mask, e.words; mask != 0; mask, words = mask&(mask-1), words[wordSize:] {
+		copy(head[bits.TrailingZeros64(mask)*wordSize:], words[:wordSize])
+	}
+	return head
+}
+
 // compact leaves out removed entries and spare room.
 func (p *page) compact() {
 	data := append(make([]byte, 0, len(p.data)-p.dead), p.data[:p.like]...)
@@ -157,11 +166,7 @@ func (r *memory) get(buf []byte, ref pubsub.RetainedRef) (head, body []byte, err
 		return nil, nil, nil
 	}
 	e := p.entry(p.offsets[i])
-	head, body = append(append(slices.Grow(buf[:0], 1+len(e.like)+len(e.rest)), e.like...), e.rest...), e.body
-	for mask, words := e.mask, e.words; mask != 0; mask, words = mask&(mask-1), words[wordSize:] {
-		copy(head[bits.TrailingZeros64(mask)*wordSize:], words[:wordSize])
-	}
-	body = bytes.Clone(body) // a queued copy must not keep the page in memory
+	head, body = e.head(buf), bytes.Clone(e.body) // a queued copy must not keep the page in memory
 	if big, is := r.large[ref]; is {
 		body = big
 	}

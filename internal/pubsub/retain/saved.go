@@ -42,13 +42,39 @@ func (s *Store) Nonpersistent() (n int) {
 	return n
 }
 
-// Save stashes the nonpersistent publications, after the last put. It frees their spilled bodies, so they must not be read afterwards.
-// After an error, the stash has some of them.
-func (s *Store) Save(to store.Store) error {
+// countKept counts the nonpersistent publications whose headers keep accepts.
+func (s *Store) countKept(keep func(head []byte) bool) (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var head []byte
+	for _, p := range s.mem.pages {
+		for _, offset := range p.offsets {
+			head = p.entry(offset).head(head)
+			if keep(head) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Save stashes the nonpersistent publications whose headers keep accepts, after the last put, and counts the others. It frees the spilled
+// bodies of the former, so they must not be read afterwards. After an error, the stash has some of them.
+func (s *Store) Save(to store.Store, keep func(head []byte) bool) (others int, err error) {
 	s.locked(func() { s.save.begun = true })
 	s.Await(s.Last())
+	kept := s.countKept(keep)
+	others = s.Nonpersistent() - kept
+	if kept == 0 {
+		s.locked(func() { s.save = stopState{} }) // nothing can become outdated
+		return others, nil
+	}
+	return others, s.stash(to, keep)
+}
+
+func (s *Store) stash(to store.Store, keep func(head []byte) bool) error {
 	all, err := pubsub.ParseFilter("#", pubsub.SchemeTopic)
-	if err != nil || s.Nonpersistent() == 0 {
+	if err != nil {
 		return err
 	}
 	var unread error
@@ -59,7 +85,7 @@ func (s *Store) Save(to store.Store) error {
 			continue
 		}
 		c := Change{Topic: at.Topic, ref: at.Ref}
-		c.Head, c.Body, err = s.takeToSave(head, at.Ref)
+		c.Head, c.Body, err = s.takeToSave(head, at.Ref, keep)
 		if c.Head == nil || err != nil {
 			unread = cmp.Or(unread, err)
 			continue
@@ -87,15 +113,22 @@ func (s *Store) Save(to store.Store) error {
 	return cmp.Or(to.Stash(batch, nil), unread)
 }
 
-// takeToSave is memory.get. It frees a spilled body, whose disk space the batch may need.
-func (s *Store) takeToSave(buf []byte, ref pubsub.RetainedRef) (head, body []byte, err error) {
+// takeToSave is memory.get for a publication that keep accepts. It frees a spilled body, whose disk space the batch may need.
+func (s *Store) takeToSave(buf []byte, ref pubsub.RetainedRef, keep func(head []byte) bool) (head, body []byte, err error) {
 	var spilled *store.Spilled
-	s.locked(func() { spilled = s.mem.spilled[ref] })
+	s.locked(func() {
+		if p, i := s.mem.find(ref); p != nil {
+			head, spilled = p.entry(p.offsets[i]).head(buf), s.mem.spilled[ref]
+		}
+	})
+	if head == nil || !keep(head) {
+		return nil, nil, nil
+	}
 	if spilled != nil {
 		membudget.CollectFor(int64(spilled.Len()))
 		defer spilled.Free()
 	}
-	s.locked(func() { head, body, err = s.mem.get(buf, ref) })
+	s.locked(func() { head, body, err = s.mem.get(head, ref) })
 	return head, body, err
 }
 

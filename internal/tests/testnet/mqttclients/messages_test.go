@@ -176,8 +176,28 @@ func TestRetainedMessages(t *testing.T) {
 		p.publish("r/4", 2, "new QoS")
 		equal(t, "QoS", c.receive().qos, 1)
 		s.Restart()
-		equal(t, "after a restart", retained(s.dial("late").subscribe(1, "r/+"), 1), "[one]")
+		equal(t, "after a restart", retained(s.dial("late").subscribe(1, "r/+"), 2), "[one zero]")
 	})
+}
+
+// Those of MQ applications follow NPMCLASS.
+func TestRetainedMessagesWithQoS0SurviveCleanStops(t *testing.T) {
+	s := newServer(t, 5)
+	p, long := s.dial("p"), strings.Repeat("x", 20_000)
+	for _, m := range []message{{topic: "r/0", body: "first"}, {topic: "r/1", body: "repeated"}, {topic: "r/long", body: long},
+		{topic: "r/replaced", body: "old"}, {topic: "r/cleared", body: "old"}, {topic: "r/cleared"}} {
+		m.retain = true
+		p.send(m)
+	}
+	for _, topic := range []string{"r/replaced", "r/application"} {
+		must(t, s.Connect().Publish(t.Context(), topic, mq.NewText("from MQ"), mq.PubOptions{Retain: true}))
+	}
+	for range 2 {
+		s.Restart()
+		c := s.dial("c").subscribe(1, "r/#")
+		s.dial("p").publish("r", 1, "end")
+		equal(t, "retained", c.receiveUntil(), map[string]string{"r/0": "[first]*", "r/1": "[repeated]*", "r/long": "[" + long + "]*"})
+	}
 }
 
 // Without a subscriber, publications that are alike take a shorter path.
