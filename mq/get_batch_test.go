@@ -2,6 +2,7 @@ package mq_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -158,5 +159,57 @@ func TestCancelledBatchReturnsWhatItHasAskedFor(t *testing.T) {
 	wantBatch(t, ctx, in.Queue, 50, mq.GetOptions{}, texts[3:], nil)
 	if n := writes.Load(); n > 8 {
 		t.Errorf("50 messages took %d writes", n)
+	}
+}
+
+// smallBuffers gives a socket the 16 KiB with which Linux starts a send buffer, and keeps it from growing.
+func smallBuffers(c net.Conn, err error) (net.Conn, error) {
+	if err != nil {
+		return nil, err
+	}
+	socket := c.(*net.TCPConn)
+	return c, errors.Join(socket.SetReadBuffer(16<<10), socket.SetWriteBuffer(8<<10)) // Linux doubles them
+}
+
+type smallBufferListener struct{ net.Listener }
+
+func (l smallBufferListener) Accept() (net.Conn, error) { return smallBuffers(l.Listener.Accept()) }
+
+// The client writes further gets while the queue manager is blocked on replies that fill the buffers.
+func TestLongRoundsPassThroughSmallSocketBuffers(t *testing.T) {
+	cert, pool, err := certificate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, config := range map[string]*tls.Config{"plain": nil, "TLS": {RootCAs: pool, ServerName: "localhost"}} {
+		t.Run(name, func(t *testing.T) {
+			s, err := startServer(nil, func(l net.Listener) net.Listener {
+				if config == nil {
+					return smallBufferListener{l}
+				}
+				return tls.NewListener(smallBufferListener{l}, &tls.Config{Certificates: []tls.Certificate{cert}})
+			}, "DEFINE QLOCAL(Q)")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(s.stop)
+			c, err := mq.Connect(ctx, mq.Options{Addr: s.addr, Channel: "C", TLS: config,
+				Dial: func(_ context.Context, network, addr string) (net.Conn, error) {
+					return smallBuffers(net.Dial(network, addr))
+				}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { c.Close() })
+			q, texts := open(t, c, "Q", mq.Input|mq.Output), numbered(700)
+			for i := range texts {
+				texts[i] += strings.Repeat("x", 2000)
+			}
+			put(t, q, mq.PutOptions{}, texts...)
+			wantBatch(t, ctx, q, 300, mq.GetOptions{}, texts[:300], nil)
+			wantBatch(t, ctx, q, 600, mq.GetOptions{}, texts[300:], nil) // the queue ends within a round
+			put(t, q, mq.PutOptions{}, "next")
+			wantBatch(t, ctx, q, 600, mq.GetOptions{}, []string{"next"}, nil)
+		})
 	}
 }
