@@ -11,7 +11,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH). Those of MQTT clients always do.
+// Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH).
+// Those of MQTT clients always do.
 
 // applTypeMQTT is the PutApplType with which an MQTT client's nonpersistent publication is retained, here and on other queue managers.
 // It is above MQAT_USER_LAST, and subscribers never see it, because their copies have MQAT_QMGR_PUBLISH.
