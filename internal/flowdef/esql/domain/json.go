@@ -3,6 +3,7 @@ package domain
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -22,30 +23,31 @@ func (j jsonDomain) Parse(n *esql.Node, b []byte, o esql.ParseOptions) error {
 	if err != nil {
 		return err
 	}
-	p := jsonParser{d: json.NewDecoder(bytes.NewReader(text)), memory: o.Memory}
+	decoder := jsontext.NewDecoder(bytes.NewReader(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	p := jsonParser{d: decoder, memory: o.Memory}
 	if err := o.Memory.Reserve(int64(len(text))); err != nil { // the decoder buffers a whole string
 		return err
 	}
-	p.d.UseNumber()
 	if err := p.value(n, "Data", 0); err != nil {
-		if err == io.EOF {
+		if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = errors.New("it ends too early")
 		}
 		return fmt.Errorf("offset %d: %w", p.d.InputOffset(), err)
 	}
-	if t, err := p.d.Token(); err != io.EOF {
-		return fmt.Errorf("offset %d: unexpected %v after the value", p.d.InputOffset(), t)
+	end := p.d.InputOffset()
+	if rest := bytes.TrimLeft(text[end:], " \t\r\n"); len(rest) > 0 {
+		return fmt.Errorf("offset %d: unexpected %.20s after the value", end, rest)
 	}
 	return nil
 }
 
 type jsonParser struct {
-	d      *json.Decoder
+	d      *jsontext.Decoder
 	memory *esql.Memory
 }
 
 func (p *jsonParser) value(parent *esql.Node, name string, depth int) error {
-	t, err := p.d.Token()
+	t, err := p.d.ReadToken()
 	if err != nil {
 		return err
 	}
@@ -53,7 +55,7 @@ func (p *jsonParser) value(parent *esql.Node, name string, depth int) error {
 }
 
 // from makes an element of a value whose first token was read.
-func (p *jsonParser) from(t json.Token, parent *esql.Node, name string, depth int) error {
+func (p *jsonParser) from(t jsontext.Token, parent *esql.Node, name string, depth int) error {
 	if depth > maxDepth {
 		return errDepth
 	}
@@ -61,22 +63,22 @@ func (p *jsonParser) from(t json.Token, parent *esql.Node, name string, depth in
 		return err
 	}
 	n := parent.Append(&esql.Node{Type: esql.TypeNameValue, Name: name})
-	switch t := t.(type) {
-	case json.Delim:
+	switch t.Kind() {
+	case jsontext.KindBeginArray, jsontext.KindBeginObject:
 		if err := p.memory.Reserve(n.Size()); err != nil {
 			return err
 		}
-		if t == '[' {
+		if t.Kind() == jsontext.KindBeginArray {
 			n.Type = esql.JSONArray
 			return p.array(n, depth)
 		}
 		n.Type = esql.JSONObject
 		return p.object(n, depth)
-	case bool:
-		n.SetValue(esql.Bool(t))
-	case string:
-		n.SetValue(esql.Char(t))
-	case json.Number:
+	case jsontext.KindTrue, jsontext.KindFalse:
+		n.SetValue(esql.Bool(t.Bool()))
+	case jsontext.KindString:
+		n.SetValue(esql.Char(t.String()))
+	case jsontext.KindNumber:
 		v, ok := esql.ParseNumber(t.String())
 		if !ok {
 			return fmt.Errorf("the number %.50s is out of range", t.String())
@@ -87,30 +89,26 @@ func (p *jsonParser) from(t json.Token, parent *esql.Node, name string, depth in
 }
 
 func (p *jsonParser) array(n *esql.Node, depth int) error {
-	for p.d.More() {
+	for p.d.PeekKind() != jsontext.KindEndArray {
 		if err := p.value(n, "Item", depth+1); err != nil {
 			return err
 		}
 	}
-	_, err := p.d.Token()
+	_, err := p.d.ReadToken()
 	return err
 }
 
 func (p *jsonParser) object(n *esql.Node, depth int) error {
-	for p.d.More() {
-		t, err := p.d.Token()
+	for p.d.PeekKind() != jsontext.KindEndObject {
+		t, err := p.d.ReadToken()
 		if err != nil {
 			return err
 		}
-		key, ok := t.(string)
-		if !ok {
-			return fmt.Errorf("%v is not a valid key", t)
-		}
-		if err := p.value(n, key, depth+1); err != nil {
+		if err := p.value(n, t.String(), depth+1); err != nil {
 			return err
 		}
 	}
-	_, err := p.d.Token()
+	_, err := p.d.ReadToken()
 	return err
 }
 
