@@ -2,8 +2,8 @@ package flow
 
 import (
 	"slices"
-	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
@@ -15,7 +15,7 @@ const maxRejectedWires = 10
 
 // rejectedWires remembers the wires that have named an unknown node since their flow was last defined or started.
 type rejectedWires struct {
-	mu       sync.Mutex
+	mu       invariants.Mutex
 	byFlow   map[string][]graph.Wire
 	reported map[string]bool // START FLOW has failed for the flow's present list
 }
