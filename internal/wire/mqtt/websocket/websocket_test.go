@@ -72,7 +72,11 @@ func TestReadReturnsAllThatHasArrived(t *testing.T) {
 			t.Errorf("got %q, %v; want %q", got[:n], err, want)
 		}
 		s.End()
-		if sent := client.String(); !strings.Contains(sent, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=") || !strings.HasSuffix(sent, "\x8a\x01?\x88\x02\x03\xe8") {
+		frames := "\x8a\x01?\x88\x02\x03\xe8"
+		if len(tail) > len(input) {
+			frames += "\x8a\x00" // RFC 6455 requires a pong until the peer's close frame has arrived
+		}
+		if sent := client.String(); !strings.Contains(sent, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=") || !strings.HasSuffix(sent, frames) {
 			t.Errorf("the key of RFC 6455, the pong or the close frame is missing in %q", sent)
 		}
 	}
