@@ -5,6 +5,7 @@ import { beforeEach } from 'node:test';
 
 const server = spawn('qmgrd', ['start', '--temporary', '--mqsc', '../queues.mqsc'], { stdio: ['pipe', 'pipe', 'inherit'] });
 const { value: ready } = await createInterface(server.stdout)[Symbol.asyncIterator]().next();
+ok(ready, 'qmgrd did not start');
 server.stdout.destroy();
 server.unref(); // it ends with this process, which holds its input open
 
