@@ -37,9 +37,9 @@ func (n *Node) announceStop() {
 // has not begun to stop within lastReplicaWait. It returns at once on an instance that has been active.
 func (n *Node) AwaitDispensable(ctx context.Context) {
 	began, needed := n.now(), false
-	var active string
-	var acknowledged, activeStops bool
 	for {
+		var acknowledged, activeStops bool
+		var active string
 		limit := ackWait // for a loop that waits for the disk
 		if needed {
 			limit = stallLimit
@@ -48,9 +48,7 @@ func (n *Node) AwaitDispensable(ctx context.Context) {
 		running := n.call(asking, func() error {
 			n.announceStop()
 			acknowledged = n.active.term != 0 || n.peersKnowOfStop()
-			if !n.net.isLate(active) { // a busy active instance still needs this replica
-				active, activeStops = n.dependentActive()
-			}
+			active, activeStops = n.dependentActive()
 			return nil
 		})
 		cancel()
@@ -112,7 +110,8 @@ func (n *Node) dependentActive() (name string, stopping bool) {
 			own, _ := n.net.reportOf(third)
 			return third != active && n.stays(third) && r.Replicas[third].Connected && !own.Full && own.Room > 0
 		}
-		if heard && r.Active && !n.isForeign(r) && !slices.ContainsFunc(n.net.names, upholdsQuorum) {
+		connected := heard || n.net.isLate(active) // a busy active instance still needs this replica
+		if connected && r.Active && !n.isForeign(r) && !slices.ContainsFunc(n.net.names, upholdsQuorum) {
 			return active, r.isStopping(active)
 		}
 	}
