@@ -177,3 +177,26 @@ func FuzzPiece(f *testing.F) {
 		}
 	})
 }
+
+func TestDrainLetsACallFinishAndRefusesTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, data := newGateway(t, echo), pattern(8*pieceSize)
+		var drained atomic.Bool
+		go func() {
+			time.Sleep(time.Second)
+			g.server.Drain(t.Context())
+			drained.Store(true)
+			g.server.Close()
+		}()
+		if reply, _, err := g.post(t, bytes.NewReader(data)); err != nil || !bytes.Equal(reply, data) {
+			t.Errorf("%d of %d bytes arrived: %v", len(reply), len(data), err)
+		}
+		synctest.Wait()
+		if !drained.Load() {
+			t.Error("Drain still waits")
+		}
+		if reply, _, _ := g.post(t, strings.NewReader("late")); !strings.Contains(string(reply), "the server is ending") {
+			t.Errorf("a later call got %q", reply)
+		}
+	})
+}

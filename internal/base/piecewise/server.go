@@ -25,6 +25,7 @@ type Server struct {
 
 	mu       invariants.Mutex
 	calls    map[string]*call // nil after Close
+	drained  chan struct{}    // made by Drain, and closed when the last call ends
 	handlers sync.WaitGroup
 }
 
@@ -33,11 +34,31 @@ func NewServer(next http.Handler, c clock.Clock, known func(*http.Request)) *Ser
 	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}}
 }
 
+// Drain refuses new calls, and waits until those in progress have ended or ctx is over. Their pieces still need the listener.
+func (s *Server) Drain(ctx context.Context) {
+	s.mu.Lock()
+	if s.drained == nil {
+		s.drained = make(chan struct{})
+	}
+	drained, idle := s.drained, len(s.calls) == 0
+	s.mu.Unlock()
+	if idle {
+		return
+	}
+	select {
+	case <-drained:
+	case <-ctx.Done():
+	}
+}
+
 // Close breaks off all calls, and refuses new ones.
 func (s *Server) Close() {
 	s.mu.Lock()
 	calls := s.calls
 	s.calls = nil
+	if s.drained != nil && len(calls) > 0 {
+		close(s.drained)
+	}
 	s.mu.Unlock()
 	for _, c := range calls {
 		c.breakOff()
@@ -95,7 +116,7 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request) {
 func (s *Server) start(c *call, r *http.Request) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls == nil || len(s.calls) >= maxCalls {
+	if s.calls == nil || s.drained != nil || len(s.calls) >= maxCalls {
 		return false
 	}
 	c.id, c.lease = rand.Text(), s.clock.AfterFunc(leaseTime, func() { s.forget(c) })
@@ -107,6 +128,9 @@ func (s *Server) start(c *call, r *http.Request) bool {
 // forget ends a call.
 func (s *Server) forget(c *call) {
 	s.mu.Lock()
+	if s.drained != nil && len(s.calls) == 1 && s.calls[c.id] == c {
+		close(s.drained)
+	}
 	delete(s.calls, c.id)
 	c.lease.Stop()
 	s.mu.Unlock()

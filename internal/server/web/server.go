@@ -189,6 +189,7 @@ func (s *Server) Serve(l net.Listener) error {
 // Shutdown stops listening, lets requests end until ctx is over, then cuts them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.once.Do(func() { close(s.ending) })
+	s.pieces.Drain(ctx)
 	err := s.http.Shutdown(ctx)
 	if err != nil {
 		err = s.http.Close()
