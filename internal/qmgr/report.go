@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
@@ -101,6 +102,7 @@ func (m *Manager) reports(h *msghead.Head, body []byte, want, full, feedback int
 			r.body = body[:n]
 		}
 		to.Format, to.CodedCharSetID, to.Encoding = md.Format, md.CodedCharSetID, md.Encoding
+		r.body = partnermark.ApplyToReport(to, r.body)
 	}
 	now := m.opt.Clock.Now()
 	to.PutApplType, to.PutApplName = mqi.MQAT_QMGR, mqi.Cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)

@@ -19,6 +19,7 @@ import (
 
 const (
 	prefix     = "NOMCAUSER:" // followed by the channel's name
+	ofReport   = "*REPORT"    // in place of a channel's name, which cannot have an asterisk
 	maxHeaders = 16           // a longer chain counts as unreadable
 
 	rfh2VersionAt = 4
@@ -37,6 +38,9 @@ func Channel(md *mqi.MD) (name string, marked bool) {
 
 // Explain gives the cause and remedy of a refusal.
 func Explain(channel string) string {
+	if channel == ofReport {
+		return "it is the data of a report, which never acts as a command or a trigger message"
+	}
 	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER, or whose user could not deliver it. To allow it, "+
 		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again",
 		channel)
@@ -56,6 +60,16 @@ func Apply(md *mqi.MD, body []byte, channel string) []byte {
 		return body
 	}
 	return markEnclosed(body, md.ApplIdentityData)
+}
+
+// ApplyToReport is Apply for a report, whose data, destination and user the sender of the original message chose. A mark that
+// names a channel stays.
+func ApplyToReport(md *mqi.MD, body []byte) []byte {
+	channel, marked := Channel(md)
+	if !marked {
+		channel = ofReport
+	}
+	return Apply(md, body, channel)
 }
 
 // mayInstruct looks behind the headers that a get, a sender or a dead-letter handler removes.

@@ -152,3 +152,34 @@ func TestPartnerWithoutIdentityCannotReachAnInitiationQueue(t *testing.T) {
 		b.WaitDepth("START", 1)
 	})
 }
+
+func TestReportCannotCarryATriggerMessageToAnInitiationQueue(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		b := start(t, "B")
+		b.MQSC("DEFINE QLOCAL(START)\nDEFINE QLOCAL(WORK) INITQ(START)")
+		m := mq.NewText("TM  ") // without a mark, as from a channel whose user may put to WORK
+		m.Format, m.Report, m.ReplyTo = mqi.MQFMT_TRIGGER, mqi.MQRO_COA_WITH_FULL_DATA, "START"
+		b.PutMessage("WORK", m)
+		b.WaitDepth("DLQ", 1)
+		b.WaitLog("AMQ9796W", "data of a report")
+		retryDeadLetters(t, b)
+		if dead, started := b.Depth("DLQ"), b.Depth("START"); dead != 1 || started != 0 {
+			t.Errorf("after a retry, %d dead letters are left and %d are on the initiation queue", dead, started)
+		}
+	})
+}
+
+func TestSubscriptionKeepsThePartnersMark(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := defaultPartners(t)
+		b.MQSC("DEFINE TOPIC(T) TOPICSTR('t')\nDEFINE QALIAS(ALIAS) TARGTYPE(TOPIC) TARGET(T)\nDEFINE QLOCAL(START)\n" +
+			"DEFINE QLOCAL(WORK) INITQ(START)\nDEFINE SUB(S) TOPICSTR('t') DEST(START)")
+		m := mq.NewText("TM  ")
+		m.Format = mqi.MQFMT_TRIGGER
+		putRemote(a, "ALIAS", "B", m)
+		b.WaitLog("AMQ9796W", "initiation queue START")
+		if started := b.Depth("START"); started != 0 {
+			t.Errorf("%d messages are on the initiation queue", started)
+		}
+	})
+}
