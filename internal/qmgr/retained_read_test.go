@@ -47,6 +47,15 @@ func nthReadRig(t *testing.T, n int) (*psRig, *nthRead) {
 	return r, b
 }
 
+// selectAll makes MQSUB put all retained publications itself.
+func selectAll(sd *mqi.SD) { sd.SelectionString = "JMSPriority >= 0" }
+
+func unpagedSD() *mqi.SD {
+	sd := subSD("many/#", create|managed)
+	selectAll(sd)
+	return sd
+}
+
 // A search reads in goroutines of its own. What goes wrong there, in any part, goes wrong for who subscribes, whose connection alone
 // is in danger; and nothing is left running or locked.
 func TestRetainedReadPanics(t *testing.T) {
@@ -62,11 +71,11 @@ func TestRetainedReadPanics(t *testing.T) {
 				}
 			}()
 			c := r.connect("other")
-			_, _, err := c.Subscribe(bg, subSD("many/#", create|managed), 0)
+			_, _, err := c.Subscribe(bg, unpagedSD(), 0)
 			t.Errorf("part %d: no panic, %v", at, err)
 		})
 	}
-	q, _ := r.managed(r.c, "many/#", 0)
+	q, _ := r.managed(r.c, "many/#", 0, selectAll)
 	if got := r.c.handles[q].queue.depth(); got != n {
 		t.Errorf("%d publications came after that, want %d", got, n)
 	}
@@ -80,10 +89,29 @@ func TestRetainedReadFails(t *testing.T) {
 	before := r.m.subs.tree.SubCount()
 	for _, at := range []int64{1, 2, 5} {
 		b.at.Store(at)
-		_, _, err := r.c.Subscribe(bg, subSD("many/#", create|managed), 0)
+		_, _, err := r.c.Subscribe(bg, unpagedSD(), 0)
 		wantRC(t, err, mqi.MQRC_RETAINED_MSG_Q_ERROR)
 	}
 	if got := r.m.subs.tree.SubCount(); got != before {
 		t.Errorf("%d subscriptions are left, were %d", got, before)
+	}
+}
+
+func TestPageThatCannotBeReadFailsOneGetAndLosesNothing(t *testing.T) {
+	testtier.Long(t)
+	const n = 2*maxPage + 7
+	r, b := nthReadRig(t, n)
+	b.failed = errors.New("not readable")
+	q, _ := r.managed(r.c, "many/#", 0)
+	b.at.Store(1)
+	_, _, err := tryGet(r.c, q, 0)
+	wantRC(t, err, mqi.MQRC_RETAINED_MSG_Q_ERROR)
+	got := 0
+	for _, _, err = tryGet(r.c, q, 0); err == nil; _, _, err = tryGet(r.c, q, 0) {
+		got++
+	}
+	wantRC(t, err, mqi.MQRC_NO_MSG_AVAILABLE)
+	if got != n {
+		t.Errorf("%d publications came after that, want %d", got, n)
 	}
 }
