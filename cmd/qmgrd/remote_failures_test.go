@@ -164,7 +164,7 @@ func TestBrokenLinkEndsAWaitingCommand(t *testing.T) {
 // The link discards messages that the queue manager has sent, and then breaks.
 func TestRemoteGetLosesNoUnprintedMessage(t *testing.T) {
 	testtier.Long(t)
-	const count, size = 400, 1000
+	const count, size = 400, 5000 // a quarter is more than one piece of the reply
 	r := newRemoteRig(t)
 	r.mqsc("DEFINE QLOCAL(Q)")
 	var bodies strings.Builder

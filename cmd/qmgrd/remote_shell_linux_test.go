@@ -93,7 +93,7 @@ func TestRemoteShellHasTheLocalFeatures(t *testing.T) {
 		{`\df`, "STOPPED", "STOPPED"},
 		{`\tree prices`, "kept by retained publication", "kept by retained publication"},
 		{`\network`, "QM1", "QM1"},
-		{`\explain ALIAS`, "the put would succeed", "not an administrator"},
+		{`\explain ALIAS`, "the put would succeed", "user monitor lacks PUT"},
 		{`\i same.mqsc`, "AMQ8008I", "AMQ8135E"},
 		{`? 2035`, "MQRC_NOT_AUTHORIZED", "MQRC_NOT_AUTHORIZED"},
 		{`DISPLAY QLOCAL('orders')`, "Did you mean ORDERS", "Did you mean ORDERS"},

@@ -98,7 +98,7 @@ var messagingCommands = []struct {
 }
 
 // perRun matches what differs between two runs, or names the caller.
-var perRun = regexp.MustCompile(`[0-9a-fA-F]{48,64}|"(putDate|putTime|userIdentifier|putApplType)":"?\w*|Put(Date|Time): .*`)
+var perRun = regexp.MustCompile(`[0-9a-fA-F]{48,64}|"(putDate|putTime|userIdentifier|putApplType)":"?[\w.-]*|Put(Date|Time): .*`)
 
 func TestMessagingCommandsAgreeOverEveryTransport(t *testing.T) {
 	testtier.Long(t)
