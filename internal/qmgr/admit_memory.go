@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // Where the memory alarm applies. A put is judged as a whole, before any copy of it is made, so that no copy is discarded or
@@ -97,7 +98,7 @@ type backlogs struct {
 
 func (b backlogs) at(q *Queue) bool {
 	if b.hasBacklog(q) {
-		replaced := b.work.replaceGet(len(b.head.Props) + len(b.body))
+		replaced := b.replaceGet(len(b.head.Props) + len(b.body))
 		if !replaced {
 			return true
 		}
@@ -134,7 +135,13 @@ func (b backlogs) hasBacklog(q *Queue) bool {
 		return false
 	}
 	var messages int
-	q.under(func() { messages = q.msgs.Len() })
+	period := b.m.Alarm.CriticalPeriod()
+	q.under(func() {
+		messages = q.msgs.Len()
+		if period != 0 && q.critical.period != period {
+			q.use().critical = criticalMark{period, q.nextSeq}
+		}
+	})
 	if b.work == nil || len(b.work.puts) >= maxOwn || messages < backlog || messages-len(b.work.puts) >= backlog {
 		return messages >= backlog
 	}
@@ -151,12 +158,31 @@ const replyGrowth = 64 << 10
 
 // replaceGet lets a message of that length take the place of the next one that the unit has got, and reports whether there was such
 // a place. The commit then frees about as much memory as it takes, and a server can answer the requests that raised the alarm.
-func (u *uow) replaceGet(length int) bool {
-	if u == nil || int(u.replaced) >= len(u.gets) || length > int(u.gets[u.replaced].size)+replyGrowth {
+func (b backlogs) replaceGet(length int) bool {
+	u := b.work
+	if u == nil || int(u.replaced) >= len(u.gets) {
+		return false
+	}
+	got := &u.gets[u.replaced]
+	if length > int(got.size)+replyGrowth || got.q.shared != nil || got.arrivedDuring(b.m.Alarm.CriticalPeriod()) {
 		return false
 	}
 	u.replaced++
 	return true
+}
+
+// criticalMark is where a queue's messages of a period at the level Critical begin. Those make no room for a put. Otherwise a mover
+// that keeps its input queue empty would let its producers fill the memory.
+type criticalMark struct {
+	period uint32
+	first  store.Seq
+}
+
+func (g *getRef) arrivedDuring(period uint32) (arrived bool) {
+	if period != 0 {
+		g.q.under(func() { arrived = g.q.critical.period == period && g.seq >= g.q.critical.first })
+	}
+	return arrived
 }
 
 // atAddress leaves it to the put to report an address that cannot be resolved.

@@ -96,6 +96,25 @@ func TestAServerAnswersDuringAnAlarm(t *testing.T) {
 	}
 }
 
+func TestAMoverDoesNotLetItsProducersPassACriticalAlarm(t *testing.T) {
+	r := newAlarmRig(t, alarm.Critical)
+	input := openFor(t, r.c, "EMPTY", mqi.MQOO_INPUT_SHARED)
+	move := func(want mqi.RC) {
+		t.Helper()
+		_, _, err := tryGet(r.c, input, mqi.MQGMO_SYNCPOINT)
+		wantRC(t, err, 0)
+		r.wantPut(r.out, 1, mqi.MQPMO_SYNCPOINT, want)
+		wantRC(t, r.c.Backout(bg), 0)
+	}
+	r.wantPut(r.empty, 1, 0, 0)
+	move(mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	r.wantPut(r.empty, 1, 0, mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	for _, level := range []alarm.Level{alarm.Full, alarm.Critical} { // the message precedes the second period
+		r.m.Alarm.Set(alarm.Reading{Level: level, Limited: true, Limit: 1 << 30})
+		move(0)
+	}
+}
+
 func TestAGetMakesRoomForOneCopyOfAPublication(t *testing.T) {
 	r := newAlarmRig(t, alarm.Normal, "DEFINE SUB(A) TOPICSTR('t') DEST(OUT)", "DEFINE SUB(B) TOPICSTR('t') DEST(OUT)")
 	topic := r.openTopic(r.c, "t")

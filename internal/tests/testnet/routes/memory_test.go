@@ -15,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// Everything that moves messages waits during a memory alarm, and goes on when it ends.
+// Everything that adds messages waits during a memory alarm, and goes on when it ends. Earlier messages may move to one other queue.
 func TestMessagesWaitForMemory(t *testing.T) {
 	testtier.Long(t)
 	for name, persistence := range map[string]mq.Persistence{"persistent": mq.Persistent, "nonpersistent": mq.NonPersistent} {
@@ -36,7 +36,7 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 	c.define("DEFINE QREMOTE(FAR) RNAME(RECEIVED) RQMNAME(B)")
 	d.define("ALTER QMGR PARENT(B)\nDEFINE TOPIC(T) TOPICSTR('news')\nDEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(T)")
 	targets := []string{"FLOWED", "DELAYED", "RECEIVED", "PUBLISHED", "GROUPED"}
-	for _, queue := range append(targets, "BO", "COMMITTED") {
+	for _, queue := range append(targets, "BO", "COMMITTED", "MOVE", "MOVED", "COPIED") {
 		b.define("DEFINE QLOCAL(%s)", queue)
 	}
 	b.define("DEFINE QLOCAL(IN) BOTHRESH(2) BOQNAME(BO) GET(DISABLED)\nDEFINE SUB(S) TOPICSTR('news') DEST(PUBLISHED)\nALTER QMGR PSRTYCNT(1)")
@@ -45,7 +45,9 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 	}
 	d.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "news")
 	defineFlow(b, "IN", "FLOWED", "")
-	b.MQSC("START FLOW(IN)")
+	b.MQSC("DEFINE FNODE(COPY) FLOW(IN) NTYPE(MQOUTPUT) QNAME(COPIED)\nDEFINE FWIRE(IN) FROM(IN) TO(COPY)\nSTART FLOW(IN)")
+	defineFlow(b, "MOVE", "MOVED", "")
+	b.MQSC("ALTER QLOCAL(MOVE) GET(DISABLED)\nSTART FLOW(MOVE)")
 	send := func(from *site, queue string) {
 		for _, text := range numbered(count) {
 			m := mq.NewText(text)
@@ -54,7 +56,8 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 		}
 	}
 	send(b, "IN")
-	for _, queue := range targets {
+	send(b, "MOVE")
+	for _, queue := range append(targets, "MOVED", "COPIED") {
 		b.Put(queue, "earlier")
 	}
 	for _, text := range numbered(count) {
@@ -68,15 +71,17 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 
 	memory.Set(alarm.Reading{Level: alarm.Critical, Limited: true, Limit: 1 << 30})
 	check(t, b.connection().Commit(t.Context()))
-	b.MQSC("ALTER QLOCAL(IN) GET(ENABLED)")
+	b.MQSC("ALTER QLOCAL(IN) GET(ENABLED)\nALTER QLOCAL(MOVE) GET(ENABLED)")
+	b.WaitDepth("MOVED", count+1)
 	send(a, "FAR")
 	send(c, "FAR")
 	send(d, "NEWS")
 	b.WaitLog("flow IN ", "2071")
 	b.WaitFor("DISPLAY CHSTATUS(C.B)", "STATUS(PAUSED)")
-	time.Sleep(4 * time.Second) // longer than the delay, and the retries of the channel, the flow and the publications
+	b.WaitDepth("DELAYED", count+1)
+	time.Sleep(4 * time.Second) // longer than the retries of the channel, the flow and the publications
 	for _, queue := range targets {
-		if depth := b.Depth(queue); depth != 1 {
+		if depth := b.Depth(queue); depth != 1 && queue != "DELAYED" {
 			t.Errorf("%s has grown to %d messages during the alarm", queue, depth)
 		}
 	}
