@@ -112,6 +112,9 @@ public final class Routes {
         view.put("JMSType", String.valueOf(m.getJMSType()));
         for (Enumeration<?> names = m.getPropertyNames(); names.hasMoreElements();) {
             String name = (String) names.nextElement();
+            if (name.equals("JMS_IBM_MsgToken")) { // it names the message's place on its queue
+                continue;
+            }
             Object value = m.getObjectProperty(name);
             String text = value instanceof byte[] ? new String((byte[]) value, ISO_8859_1) : String.valueOf(value);
             view.merge(FIELDS.getOrDefault(name, name), (value == null ? "" : value.getClass().getSimpleName()) + " " + text,
