@@ -298,3 +298,15 @@ func TestTopicHostGetsAPublicationThatIsCommittedAfterTheJoin(t *testing.T) {
 		})
 	}
 }
+
+func TestReplayDeliversTheFirstRetainedValueAfterARestart(t *testing.T) {
+	simulate(t, tree, 0, func(w *simulation) {
+		a, b := w.sites["A"], w.sites["B"]
+		b.subscribe("S", "N/#")
+		w.settle()
+		w.intercept("A", "B", func() { a.retain("N/1", "first", nonpersistently) })
+		b.crash() // without records, that leaves the same as a clean stop
+		w.settle()
+		w.equal("after the restart", b.received(), "first")
+	})
+}

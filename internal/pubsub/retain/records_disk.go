@@ -80,12 +80,14 @@ func (s *Store) loadRecords() error {
 			delete(s.records.unsaved, k.topic)
 		}
 	}
-	s.loadedAll = s.savedState == stateComplete && s.records.publications.weight < MaxRecords/2
-	s.keepsRecords.Store(len(state)+len(stored) > 0)
+	neverKept := len(state)+len(stored) == 0
+	s.loadedAll = neverKept || s.savedState == stateComplete && s.records.publications.weight < MaxRecords/2
+	s.keepsRecords.Store(!neverKept)
 	return err
 }
 
-// LoadedAllRecords reports whether the last stop saved all records, and they are too few for any to have been evicted.
+// LoadedAllRecords reports whether there have been no records yet, or the last stop saved all and they are too few for any to have been
+// evicted.
 func (s *Store) LoadedAllRecords() bool { return s.loadedAll }
 
 func (s *Store) noteLost(ref pubsub.RetainedRef) {
@@ -192,6 +194,15 @@ func (s *Store) stageRecords(tx *store.Tx, topics []string) {
 	}
 }
 
+// saveFirstState does not wait for saveDelay, because without a state the next start assumes that there have been no records.
+func (s *Store) saveFirstState() {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	if s.recordsOpen && s.savedState == "" {
+		_ = s.saveState(stateOpen) // SaveRecords repeats it, and reports a failure
+	}
+}
+
 // RunSaves saves records shortly after they change, until ctx ends. failed gets the first of a series of errors.
 func (s *Store) RunSaves(ctx context.Context, clk clock.Clock, failed func(error)) {
 	var previous error
@@ -201,6 +212,7 @@ func (s *Store) RunSaves(ctx context.Context, clk clock.Clock, failed func(error
 			return
 		case <-s.records.saveDue:
 		}
+		s.saveFirstState()
 		if !clock.Sleep(ctx, clk, saveDelay) {
 			return
 		}
