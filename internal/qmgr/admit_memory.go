@@ -98,7 +98,7 @@ type backlogs struct {
 
 func (b backlogs) at(q *Queue) bool {
 	if b.hasBacklog(q) {
-		replaced := b.replaceGet(len(b.head.Props) + len(b.body))
+		replaced := b.replaceGet(q, len(b.head.Props)+len(b.body))
 		if !replaced {
 			return true
 		}
@@ -139,7 +139,7 @@ func (b backlogs) hasBacklog(q *Queue) bool {
 	q.under(func() {
 		messages = q.msgs.Len()
 		if period != 0 && q.critical.period != period {
-			q.use().critical = criticalMark{period, q.nextSeq}
+			q.use().critical = criticalMark{period: period, first: q.nextSeq, depth: messages}
 		}
 	})
 	if b.work == nil || len(b.work.puts) >= maxOwn || messages < backlog || messages-len(b.work.puts) >= backlog {
@@ -158,24 +158,49 @@ const replyGrowth = 64 << 10
 
 // replaceGet lets a message of that length take the place of the next one that the unit has got, and reports whether there was such
 // a place. The commit then frees about as much memory as it takes, and a server can answer the requests that raised the alarm.
-func (b backlogs) replaceGet(length int) bool {
+func (b backlogs) replaceGet(to *Queue, length int) bool {
 	u := b.work
 	if u == nil || int(u.replaced) >= len(u.gets) {
 		return false
 	}
 	got := &u.gets[u.replaced]
-	if length > int(got.size)+replyGrowth || got.q.shared != nil || got.arrivedDuring(b.m.Alarm.CriticalPeriod()) {
+	if length > int(got.size)+replyGrowth || got.q.shared != nil {
 		return false
+	}
+	if got.arrivedDuring(b.m.Alarm.CriticalPeriod()) {
+		admitted := to.admitLateReply()
+		if !admitted {
+			return false
+		}
 	}
 	u.replaced++
 	return true
 }
 
-// criticalMark is where a queue's messages of a period at the level Critical begin. Those make no room for a put. Otherwise a mover
-// that keeps its input queue empty would let its producers fill the memory.
+// criticalMark is where a queue's messages of a period at the level Critical begin. Those make room only for a late reply.
+// Otherwise a mover that keeps its input queue empty would let its producers fill the memory.
 type criticalMark struct {
 	period uint32
 	first  store.Seq
+	depth  int // before first
+	late   int // replies admitted since
+}
+
+// admitLateReply lets a transmission queue take as many as it has sent in this period, and DeepQueue more. Two queue managers that
+// serve each other then cannot deadlock: each reply that one adds follows a request that the other has sent.
+func (q *Queue) admitLateReply() (admitted bool) {
+	if !q.cfg.Load().xmitq {
+		return false
+	}
+	q.under(func() {
+		mark := &q.use().critical
+		sent := mark.depth + int(q.nextSeq-mark.first) - q.msgs.Len()
+		admitted = mark.late < sent+alarm.DeepQueue
+		if admitted {
+			mark.late++
+		}
+	})
+	return admitted
 }
 
 func (g *getRef) arrivedDuring(period uint32) (arrived bool) {

@@ -115,6 +115,31 @@ func TestAMoverDoesNotLetItsProducersPassACriticalAlarm(t *testing.T) {
 	}
 }
 
+func TestLateRepliesFollowWhatTheirTransmissionQueueSends(t *testing.T) {
+	r := newAlarmRig(t, alarm.Normal, "DEFINE QLOCAL(FAR) USAGE(XMITQ)", "DEFINE QREMOTE(REPLY) RNAME(R) RQMNAME(FAR)")
+	reply, far := openFor(t, r.c, "REPLY", mqi.MQOO_OUTPUT), openFor(t, r.c, "FAR", mqi.MQOO_INPUT_SHARED)
+	input := openFor(t, r.c, "EMPTY", mqi.MQOO_INPUT_SHARED)
+	r.wantPut(reply, 1, 0, 0)
+	r.m.Alarm.Set(alarm.Reading{Level: alarm.Critical, Limited: true, Limit: 1 << 30})
+	serve := func(want mqi.RC) {
+		t.Helper()
+		r.wantPut(r.empty, 1, 0, 0)
+		_, _, err := tryGet(r.c, input, mqi.MQGMO_SYNCPOINT)
+		wantRC(t, err, 0)
+		r.wantPut(reply, 1, mqi.MQPMO_SYNCPOINT, want)
+		wantRC(t, r.c.Commit(bg), 0)
+	}
+	for range alarm.DeepQueue {
+		serve(0)
+	}
+	serve(mqi.MQRC_STORAGE_NOT_AVAILABLE)
+	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+	_, _, err := r.c.Get(bg, far, &md, &gmo, 1000)
+	wantRC(t, err, 0)
+	serve(0)
+	serve(mqi.MQRC_STORAGE_NOT_AVAILABLE)
+}
+
 func TestAGetMakesRoomForOneCopyOfAPublication(t *testing.T) {
 	r := newAlarmRig(t, alarm.Normal, "DEFINE SUB(A) TOPICSTR('t') DEST(OUT)", "DEFINE SUB(B) TOPICSTR('t') DEST(OUT)")
 	topic := r.openTopic(r.c, "t")
