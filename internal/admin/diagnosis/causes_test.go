@@ -137,6 +137,21 @@ func TestWhyMessagesStay(t *testing.T) {
 		x.healthy()
 	}, "DEFINE QLOCAL(Q) BOTHRESH(5) BOQNAME(BACK)")
 
+	for queue, problem := range map[string]string{"DEAD": deadLetters, qmgr.PublicationQueue: heldUp} {
+		stage(t, "repeated attempts on "+queue, func(x *incident) {
+			x.check(x.put(queue, 1))
+			h := x.consume(queue, "")
+			for range 4 {
+				x.check(x.get(h, mqi.MQGMO_SYNCPOINT, mqi.ID{}))
+				x.check(x.c.Backout(x.Context()))
+			}
+			time.Sleep(heldAge + time.Second)
+			if got := x.findings(true); !strings.Contains(got, problem) || strings.Contains(got, poisonMessage) {
+				x.Errorf("want only %s: %s", problem, got)
+			}
+		}, "DEFINE QLOCAL(DEAD)", "ALTER QMGR DEADQ(DEAD)", "DEFINE QLOCAL("+qmgr.PublicationQueue+") REPLACE")
+	}
+
 	stage(t, "a selector", func(x *incident) {
 		x.check(x.put("Q", 1))
 		go x.get(x.consume("Q", "region = 'north'"), mqi.MQGMO_WAIT, mqi.ID{})

@@ -43,6 +43,17 @@ func Some(texts []string) string {
 	return strings.Join(texts, ", ")
 }
 
+// poisonOn returns the message that a queue's consumers keep backing out, or nil. On some queues that is no fault of the message:
+// dead letters and publications are backed out while their destinations refuse them, and an aggregation's records with a flow's message.
+func poisonOn(m *qmgr.Manager, q *qmgr.Queue, name string) *qmgr.Backouts {
+	backouts := q.Backouts()
+	if backouts == nil || name == qmgr.PublicationQueue || strings.HasPrefix(name, "SYSTEM.BROKER.AGGR.") ||
+		slices.Contains(DeadLetterQueues(m), name) {
+		return nil
+	}
+	return backouts
+}
+
 func describeBackouts(m *qmgr.Manager, d *qmgr.Def, b *qmgr.Backouts) string {
 	target := strings.TrimSpace(d.Get("BOQNAME"))
 	state := ""
@@ -161,7 +172,7 @@ func (e *Examiner) Outlook(name string, admin bool) string {
 		return ""
 	}
 	q, d := o.Queue, o.Def()
-	consumers, backouts := q.Consumers(), q.Backouts()
+	consumers, backouts := q.Consumers(), poisonOn(m, q, name)
 	switch {
 	case d.Get("GET") == "DISABLED":
 		return cmp.Or(e.stoppedSenders(d), because(discard.GetDisabled, ""))

@@ -54,7 +54,7 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	consumed := recentlyRead || q.In > 0 || readElsewhere || intraGroup
 	dead := q.Depth > 0 && slices.Contains(DeadLetterQueues(m), q.Name)
 	waiting := backlog(q) > 0 && !dead && !holdsState(q)
-	backouts, idle := o.Queue.Backouts(), discard.None
+	backouts, idle := poisonOn(m, o.Queue, q.Name), discard.None
 	if waiting && q.In > 0 && q.OldestAge > 0 && (old || !recentlyRead) && !readElsewhere && q.Def.Get("USAGE") != "XMITQ" {
 		idle = idleConsumers(o.Queue.Consumers())
 	}
@@ -62,8 +62,7 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	depthAndWhy := func() string { return fmt.Sprintf("depth %d of %d; %s", q.Depth, q.Max, why()) }
 	percent, averageSize := 100*q.Bytes/max(q.MaxBytes, 1), q.Bytes/int64(max(q.Depth, 1))
 
-	storesAggregations := strings.HasPrefix(q.Name, "SYSTEM.BROKER.AGGR.") // their records are backed out with a flow's message
-	add(backouts != nil && !storesAggregations, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
+	add(backouts != nil, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
 	add(q.Depth >= q.Max, true, full, depthAndWhy)
 	add(percent >= nearlyFullPercent, q.Bytes+averageSize > q.MaxBytes, sizeLimit, func() string { return fmt.Sprintf("%d%% of MAXFSIZE; %s", percent, why()) })
 	add(dead, false, deadLetters, func() string { return howManyDead(m, q) + "; " + whyDead(o.Queue, q.Def, admin) })

@@ -50,7 +50,7 @@ type progress struct {
 }
 
 // bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
-// that is cut off leaves every message in exactly one place, and a failure raises only one backout count.
+// that is cut off leaves every message in exactly one place, and a failure raises no backout count.
 type bulk struct {
 	*messageCursor
 	bulkRequest
@@ -220,7 +220,7 @@ func (b *bulk) eachCounted(ctx context.Context, action bulkAction) (err error) {
 	return nil
 }
 
-// reachedLimit counts failures towards the request's limit, because they can raise a backout count.
+// reachedLimit counts failures towards the request's limit, which is one of attempts.
 func (b *bulk) reachedLimit(action bulkAction) bool {
 	return b.Limit != nil && b.Done+b.Failed >= *b.Limit || action.limit > 0 && b.Done >= action.limit
 }
@@ -286,11 +286,7 @@ func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message
 		b.missed(b.token)
 	default:
 		b.Failed, b.Problem = b.Failed+1, err.Error()
-		undo := b.c.Backout
-		if mover.ClassOf(err).MustWait() {
-			undo = b.c.Withdraw
-		}
-		if undo(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
+		if b.c.Withdraw(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
 			return err
 		}
 	}

@@ -223,11 +223,12 @@ func (s *Service) postRetry(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	defer x.close() // backs out a failed retry
+	defer x.close()
 	if _, err = x.next(r.Context(), 0); err == nil {
 		err = dlq.Retry(r.Context(), x.c, x.h)
 	}
 	if err != nil {
+		_ = x.c.Withdraw(r.Context()) // fails only on a connection that has ended
 		return explainMissing(err)
 	}
 	x.end(r.Context())
