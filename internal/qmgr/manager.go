@@ -195,6 +195,10 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("removing managed queues of %s without subscription: %w", m.opt.Name, err)
 	}
+	if err := m.subs.loadBehind(); err != nil {
+		m.cancel()
+		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
+	}
 	if err := m.startMessaging(); err != nil {
 		m.cancel()
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
@@ -260,6 +264,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.subs.runTopics)
 	m.wg.Go(m.subs.runSweeps)
 	m.wg.Go(m.subs.runExpiry)
+	m.wg.Go(m.subs.runCatchUp)
 	if err := m.addSystemObjects(ctx); err != nil {
 		m.opt.Log.Error().Err(err).Msg("missing SYSTEM objects could not be created; the next start tries again")
 	}
@@ -319,6 +324,7 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	if mode != store.Preempt {
 		m.subs.logUnsaved(m.subs.retain.CloseRecords())
+		m.subs.saveBehind(m.subs.catchUp.all(), nil)
 	}
 	m.cancel()
 	recordStopLosses(m, mode)

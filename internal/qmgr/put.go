@@ -153,7 +153,7 @@ func (p *putting) stage() mqi.RC {
 	case p.h.topic != nil:
 		return p.stageOnTopic()
 	}
-	return p.stageOnQueue()
+	return p.stageRetriedOrNew()
 }
 
 // commit makes the staged work durable, or adds it to the unit of work that will.

@@ -27,6 +27,7 @@ type Subscriptions struct {
 	over   overQueues
 
 	revealing revealing
+	catchUp   catchUp
 }
 
 // Subscriptions returns the owner of the queue manager's subscriptions.
@@ -42,6 +43,7 @@ func (subs *Subscriptions) init(m *Manager) {
 	subs.tree.SetLoading(true)
 	subs.retain = retain.New(subs.tree, m.opt.Store, m.opt.Name, subs.Serial)
 	subs.ends.init()
+	subs.catchUp.init()
 	subs.serial.Store(uint64(m.epoch().UnixNano()))
 }
 

@@ -115,7 +115,7 @@ func (m *Manager) withdraw(u *uow) {
 // leftover is deferred by a caller that creates its own unit. It withdraws the unit if a panic or an error has kept it from being
 // committed, joined to another one or taken back.
 func (m *Manager) leftover(u *uow) {
-	if !u.ended && (len(u.puts) > 0 || len(u.gets) > 0 || len(u.fired) > 0) {
+	if !u.ended && (len(u.puts) > 0 || len(u.gets) > 0 || len(u.fired) > 0 || len(u.tracked) > 0) {
 		m.withdraw(u)
 	}
 }

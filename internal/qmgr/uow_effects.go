@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -28,6 +29,7 @@ type effects struct {
 	fired    []*firing        // trigger messages that are still to be put
 	discards []discard.Event  // recorded when the unit commits
 	detours  []detour         // puts that move if an XA branch commits in one phase
+	tracked  []*missed.Copy   // copies for subscriptions that are behind
 	lost     lostPuts         // if there are any, the unit must not commit
 
 	// These count against limits until the unit ends.
@@ -63,15 +65,15 @@ type getRef struct {
 type Mark struct {
 	ops int // of uow.tx; the other fields measure those of effects
 
-	puts, gets, retained, sent, fired, discards, detours, lost, n int
-	retainedBytes, topicBytes                                     int64
+	puts, gets, retained, sent, fired, discards, detours, tracked, lost, n int
+	retainedBytes, topicBytes                                              int64
 }
 
 // Since is m after everything before base was committed.
 func (m Mark) Since(base Mark) Mark {
 	return Mark{m.ops - base.ops, m.puts - base.puts, m.gets - base.gets, m.retained - base.retained, m.sent - base.sent,
-		m.fired - base.fired, m.discards - base.discards, m.detours - base.detours, m.lost - base.lost, m.n - base.n,
-		m.retainedBytes - base.retainedBytes, m.topicBytes - base.topicBytes}
+		m.fired - base.fired, m.discards - base.discards, m.detours - base.detours, m.tracked - base.tracked, m.lost - base.lost,
+		m.n - base.n, m.retainedBytes - base.retainedBytes, m.topicBytes - base.topicBytes}
 }
 
 // After is m, made in a unit of work that began at base, as counted from where base is counted.
@@ -80,7 +82,7 @@ func (m Mark) After(base Mark) Mark { return m.Since(Mark{}.Since(base)) }
 // mark returns the end of the effects.
 func (e *effects) mark() Mark {
 	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.detours),
-		e.lost.n, e.n, e.retainedBytes, e.topicBytes}
+		len(e.tracked), e.lost.n, e.n, e.retainedBytes, e.topicBytes}
 }
 
 // join appends other effects.
@@ -92,6 +94,7 @@ func (e *effects) join(o *effects) {
 	e.fired = append(e.fired, o.fired...)
 	e.discards = append(e.discards, o.discards...)
 	e.detours = append(e.detours, o.detours...)
+	e.tracked = append(e.tracked, o.tracked...)
 	if o.lost.n > 0 {
 		e.lost = lostPuts{e.lost.n + o.lost.n, cmp.Or(e.lost.first, o.lost.first)}
 	}
@@ -110,6 +113,7 @@ func (e *effects) cut(at Mark) effects {
 		fired:         cutSlice(&e.fired, at.fired),
 		discards:      cutSlice(&e.discards, at.discards),
 		detours:       cutSlice(&e.detours, at.detours),
+		tracked:       cutSlice(&e.tracked, at.tracked),
 		lost:          e.lost.cut(at.lost),
 		n:             cutCount(&e.n, at.n),
 		retainedBytes: cutCount(&e.retainedBytes, at.retainedBytes),
@@ -136,6 +140,7 @@ func cutCount[T int | int64](count *T, n T) T {
 // retained changes and notes who has seen them. Prepared work needs the originals, because a commit that fails must be repeatable.
 func (e *effects) clone() effects {
 	c := *e
+	c.tracked = slices.Clip(e.tracked)
 	c.puts, c.retained, c.discards = slices.Clip(e.puts), slices.Clone(e.retained), slices.Clone(e.discards)
 	for i, change := range c.retained {
 		c.retained[i] = new(*change)
@@ -156,6 +161,9 @@ const (
 // settle applies the effects of a unit whose outcome is known. Whatever the outcome changes in the store must be durable by now.
 // The steps that release messages are deferred, because a panic in another step must not leave messages hidden.
 func (u *uow) settle(m *Manager, how unitOutcome) {
+	if len(u.tracked) > 0 {
+		defer u.settleTracked(how == unitCommitted)
+	}
 	switch how {
 	case unitCommitted:
 		u.apply(m)

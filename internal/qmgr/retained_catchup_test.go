@@ -1,0 +1,286 @@
+package qmgr
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// till is a durable subscription to p/# whose queue takes four messages.
+type till struct {
+	*psRig
+}
+
+func newTill(t *testing.T, commands ...string) till {
+	r := till{newPSBoltRig(t)}
+	r.ok("DEFINE QLOCAL(TILL) MAXDEPTH(4)")
+	r.ok("DEFINE QLOCAL(DLQ)")
+	r.ok("DEFINE SUB(TILL) TOPICSTR('p/#') DEST(TILL)")
+	for _, command := range commands {
+		r.ok(command)
+	}
+	return r
+}
+
+func (r till) retain(topic, values string, change ...func(*mqi.MD)) {
+	for value := range strings.FieldsSeq(values) {
+		r.pub(topic, value, mqi.MQPMO_RETAIN, change...)
+	}
+}
+
+// expect catches up, and then empties the queue.
+func (r till) expect(want string) {
+	r.t.Helper()
+	r.m.subs.catchUpAll()
+	h := openFor(r.t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
+	defer r.close(r.c, h, 0)
+	if got := r.all(r.c, h); got != want {
+		r.t.Fatalf("the subscriber got %q, want %q", got, want)
+	}
+}
+
+func (r till) expectCaughtUp() {
+	r.t.Helper()
+	r.expect("")
+	stored := 0
+	_ = r.m.RangeState(store.TableMeta, []byte(behindPrefix), func(_, _ []byte) error { stored++; return nil })
+	if behind := len(r.m.subs.catchUp.all()); behind+stored != 0 {
+		r.t.Fatalf("%d subscriptions are behind, and %d are stored as such", behind, stored)
+	}
+}
+
+// retry moves n dead letters to a queue, as the dead-letter handler does.
+func (r till) retry(n int, to string) {
+	r.t.Helper()
+	h := openFor(r.t, r.c, "DLQ", mqi.MQOO_INPUT_SHARED)
+	for range n {
+		msg, err := mover.Get(bg, r.c, h, mover.Request{})
+		wantRC(r.t, err, 0)
+		md, _, body, err := xmitq.Exhume(&msg.MD, msg.Data)
+		wantRC(r.t, err, 0)
+		wantRC(r.t, mover.Put1(bg, r.c, mover.Destination{Queue: to}, md, body, mover.PutOptions{}), 0)
+	}
+	wantRC(r.t, r.c.Commit(bg), 0)
+}
+
+func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
+	const withDeadQ = "ALTER QMGR DEADQ(DLQ)"
+	for name, story := range map[string]func(*testing.T) till{
+		"discarded copies": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4 5 6")
+			r.expect("1 2 3 4")
+			r.expect("6")
+			return r
+		},
+		"a disabled queue": func(t *testing.T) till {
+			r := newTill(t, "ALTER QLOCAL(TILL) PUT(DISABLED)")
+			r.retain("p/a", "1 2")
+			r.expect("")
+			r.ok("ALTER QLOCAL(TILL) PUT(ENABLED)")
+			r.expect("2")
+			return r
+		},
+		"a later copy has arrived": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.retain("p/a", "6")
+			r.expect("6")
+			return r
+		},
+		"publications that are not retained": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4")
+			r.pub("p/a", "5", 0)
+			r.expect("1 2 3 4")
+			return r
+		},
+		"a copy that can never fit": func(t *testing.T) till {
+			r := newTill(t, "ALTER QLOCAL(TILL) MAXMSGL(3)")
+			r.retain("p/a", "long")
+			return r
+		},
+		"a refusal that is backed out": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4")
+			r.pub("p/a", "5", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT)
+			wantRC(t, r.c.Backout(bg), 0)
+			r.expect("1 2 3 4")
+			return r
+		},
+		"a refusal that commits late": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4")
+			r.pub("p/a", "5", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT)
+			r.expect("1 2 3 4")
+			r.expect("")
+			wantRC(t, r.c.Commit(bg), 0)
+			r.expect("5")
+			return r
+		},
+		"a later copy that is backed out": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.expect("5")
+			r.retain("p/a", "6 7 8 9 10")
+			r.expect("6 7 8 9")
+			r.pub("p/a", "11", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT)
+			r.expect("")
+			wantRC(t, r.c.Backout(bg), 0)
+			r.expect("10")
+			return r
+		},
+		"a cleared value": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4 5")
+			r.ok("CLEAR TOPICSTR('p/a') CLTRTYPE(RETAINED)")
+			r.expect("1 2 3 4")
+			return r
+		},
+		"a deleted subscription": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.ok("DELETE SUB(TILL)")
+			return r
+		},
+		"retried dead letters": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5 6")
+			r.expect("1 2 3 4")
+			r.retain("p/a", "7")
+			r.expect("7")
+			r.retry(2, "TILL")
+			r.expect("5 6")
+			r.expect("7")
+			return r
+		},
+		"a retry that ends with the current value": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5 6")
+			r.expect("1 2 3 4")
+			r.retry(2, "TILL")
+			r.expect("5 6")
+			return r
+		},
+		"dead letters that go to another queue": func(t *testing.T) till {
+			r := newTill(t, withDeadQ, "DEFINE QLOCAL(OTHER)")
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.retain("p/a", "6")
+			r.retry(1, "OTHER")
+			r.expect("6")
+			return r
+		},
+		"a retry behind an uncommitted value": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.retain("p/a", "6")
+			r.expect("6")
+			publisher := r.connect("publisher")
+			wantRC(t, tryPub(publisher, "p/a", "7", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT), 0)
+			r.retry(1, "TILL")
+			r.expect("5")
+			r.expect("")
+			wantRC(t, publisher.Commit(bg), 0)
+			r.expect("7 7")
+			return r
+		},
+		"a restart": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/b", "1", persistent)
+			r.retain("p/a", "2 3 4 5 6", persistent)
+			r.restart(store.Immediate)
+			r.expect("1 2 3 4")
+			r.expect("6")
+			return r
+		},
+	} {
+		t.Run(name, func(t *testing.T) { story(t).expectCaughtUp() })
+	}
+}
+
+func TestSubscriberCatchesUpWithMoreTopicsThanAreListed(t *testing.T) {
+	r := newTill(t, "ALTER QLOCAL(TILL) PUT(DISABLED)")
+	const length = 10000
+	var want []string
+	for i := range missed.MaxBytes/length + 50 {
+		want = append(want, fmt.Sprintf("%04d", i))
+		r.retain("p/"+want[i]+strings.Repeat("x", length), want[i])
+	}
+	r.ok("ALTER QLOCAL(TILL) PUT(ENABLED) MAXDEPTH(5000)")
+	r.m.subs.catchUpAll()
+	got := strings.Fields(r.all(r.c, openFor(t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)))
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("the subscriber got %v", got)
+	}
+	r.expectCaughtUp()
+}
+
+// A publisher, a slow subscriber and the catching up run side by side.
+func TestValuesOfASlowSubscriberNeverGoBackwards(t *testing.T) {
+	const topics, units = 3, 1500
+	r := newTill(t)
+	var published atomic.Bool
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer published.Store(true)
+	workers.Go(func() {
+		for !published.Load() {
+			r.m.subs.catchUpAll()
+		}
+	})
+	var retained, last [topics]int
+	workers.Go(func() {
+		defer published.Store(true)
+		random, publisher := rand.New(rand.NewPCG(1, 2)), r.connect("publisher")
+		for value := 1; value <= units; value++ {
+			topic, syncpoint := random.IntN(topics), []int32{0, mqi.MQPMO_SYNCPOINT}[random.IntN(2)]
+			err := tryPub(publisher, fmt.Sprint("p/", topic), strconv.Itoa(value*topics+topic), mqi.MQPMO_RETAIN|syncpoint)
+			end := publisher.Commit
+			if syncpoint != 0 && random.IntN(3) == 0 {
+				end = publisher.Backout
+			} else {
+				retained[topic] = value*topics + topic
+			}
+			if failed := end(bg); failed != nil || err != nil {
+				t.Error(err, failed)
+			}
+		}
+	})
+	h := openFor(t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
+	read := func() {
+		for text := range strings.FieldsSeq(r.all(r.c, h)) {
+			value, _ := strconv.Atoi(text)
+			if value <= last[value%topics] {
+				t.Fatalf("%d came after %d", value, last[value%topics])
+			}
+			last[value%topics] = value
+		}
+	}
+	for !published.Load() {
+		read()
+	}
+	workers.Wait()
+	for range topics {
+		read()
+		r.m.subs.catchUpAll()
+	}
+	if read(); last != retained {
+		t.Errorf("the subscriber ended on %v, want %v", last, retained)
+	}
+}

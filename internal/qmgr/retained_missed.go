@@ -1,0 +1,131 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+)
+
+// How a subscription falls behind: its queue refuses the copy of a retained publication, or takes an old copy again, as from the
+// dead-letter queue. While it is behind, units of work track all its copies. retained_catchup.go sends the current values.
+
+// tracksCopies reports whether the copies can make a subscription fall behind or catch up. Those of catching up and their streaming copies
+// do not, because they are made during missed.Topics.Send.
+func (c *copier) tracksCopies() bool { return c.dry == nil && c.on != currentCopy && !c.u.streamed }
+
+// trackIfBehind precedes the put of a copy. It returns nil unless the subscription is behind.
+func (c *copier) trackIfBehind(s *pubsub.Sub, topic string) *missed.Copy {
+	b := s.Owner.(*subState).behind.Load()
+	if b == nil || !c.tracksCopies() {
+		return nil
+	}
+	return c.u.track(b.Begin(topic))
+}
+
+func (u *uow) track(c *missed.Copy) *missed.Copy {
+	if c != nil {
+		u.tracked = append(u.tracked, c)
+	}
+	return c
+}
+
+// fallBehind tracks a copy of a subscription that need not be behind yet.
+func (subs *Subscriptions) fallBehind(u *uow, s *pubsub.Sub, topic string) *missed.Copy {
+	for {
+		b := subs.catchUp.add(s, missed.New(&subs.catchUp.budget))
+		tracked := u.track(b.Begin(topic))
+		if tracked != nil {
+			return tracked
+		}
+		s.Owner.(*subState).behind.CompareAndSwap(b, nil) // it has just caught up
+	}
+}
+
+// noteFate follows the put of a copy. tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
+func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
+	if result == copyQueued || result == copyHandedOff {
+		return
+	}
+	lost := result == copyDiscarded || result == copyDeadLettered
+	mayFitLater := refusal == 0 || mover.Classify(refusal) != mover.Refused
+	if !lost || !mayFitLater || !p.retained && p.opts&mqi.MQPMO_RETAIN == 0 || !getsRetained(s) || !c.tracksCopies() {
+		if tracked != nil {
+			tracked.Withdraw()
+		}
+		return
+	}
+	if tracked == nil {
+		tracked = c.m.subs.fallBehind(c.u, s, p.topic)
+	}
+	number := p.number
+	if number == 0 { // its commit will number it
+		number = c.m.subs.retain.Last() + 1
+	}
+	tracked.Refused(number)
+}
+
+// trackRetriedCopy precedes an application's put on a local queue. If the message is a subscriber's copy that this queue manager has made
+// for that queue, it may have been replaced by now. The caller must add the results to its unit of work, or withdraw them.
+func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body []byte) []*missed.Copy {
+	md := &head.MD
+	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 ||
+		md.PutApplName != mqi.Cut(subs.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH) {
+		return nil
+	}
+	topic := topicOfCopy(head, body)
+	current, found := subs.tree.RetainedRefOf(topic)
+	if !found {
+		return nil
+	}
+	var u uow
+	resolver := subs.copier(&uow{dry: new(DryRun)}, currentCopy)
+	for _, s := range subs.tree.Match(nil, topic) {
+		cfg := cfgOf(s)
+		if cfg == nil || !getsRetained(s) || !cfg.keepCorrel && !cfg.inbox && cfg.correl != md.CorrelID {
+			continue
+		}
+		if t, rc := resolver.destination(cfg, body); rc == 0 && t.q == q {
+			subs.fallBehind(&u, s, topic).Retried(retain.Number(current), missed.StampOf(md))
+		}
+	}
+	return u.tracked
+}
+
+// topicOfCopy returns "" if the subscription's PSPROP has left the topic out of the properties.
+func topicOfCopy(head *msghead.Head, body []byte) (topic string) {
+	props := mqi.AppendProps(nil, &head.MD, body, func(folder string) bool { return folder == "mqps" })
+	beside, _ := mqi.DecodeProps(head.Props) // the put has checked them
+	for _, p := range append(props, beside...) {
+		if p.Name == "mqps.Top" { // a message that was published again can have an earlier one
+			topic = p.Value.Text
+		}
+	}
+	return topic
+}
+
+// settleTracked is a step of settle.
+func (u *uow) settleTracked(committed bool) {
+	for _, c := range u.tracked {
+		c.Settle(committed)
+	}
+}
+
+// stageRetriedOrNew is stageOnQueue for a message that may be a subscriber's copy.
+func (p *putting) stageRetriedOrNew() mqi.RC {
+	if p.c.dry != nil || p.head.MD.PutApplType != mqi.MQAT_QMGR_PUBLISH {
+		return p.stageOnQueue()
+	}
+	retried := &uow{effects: effects{tracked: p.c.m.subs.trackRetriedCopy(p.to.queue, p.head, p.body)}}
+	defer retried.settleTracked(false)
+	if len(retried.tracked) > 0 {
+		p.by = nil // a handoff may have no unit of work
+	}
+	rc := p.stageOnQueue()
+	if rc == 0 && len(retried.tracked) > 0 {
+		p.unit.tracked, retried.tracked = append(p.unit.tracked, retried.tracked...), nil
+	}
+	return rc
+}
