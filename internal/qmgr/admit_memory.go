@@ -26,9 +26,9 @@ func (c *Conn) isEssential() bool { return c.opt.Essential || c.madeEssential.Lo
 
 // stageIfMemoryAllows is stage, after checkMemory. A put that fails takes no get's place.
 func (p *putting) stageIfMemoryAllows() mqi.RC {
-	work, replaced := p.work(), int32(0)
+	work, replaced, late := p.work(), int32(0), 0
 	if work != nil {
-		replaced = work.replaced
+		replaced, late = work.replaced, len(work.lateReplies)
 	}
 	rc := p.checkMemory()
 	if rc == 0 {
@@ -36,6 +36,7 @@ func (p *putting) stageIfMemoryAllows() mqi.RC {
 	}
 	if rc != 0 && work != nil {
 		work.replaced = replaced
+		work.forgetLateReplies(late)
 	}
 	return rc
 }
@@ -167,11 +168,12 @@ func (b backlogs) replaceGet(to *Queue, length int) bool {
 	if length > int(got.size)+replyGrowth || got.q.shared != nil {
 		return false
 	}
-	if got.arrivedDuring(b.m.Alarm.CriticalPeriod()) {
+	if period := b.m.Alarm.CriticalPeriod(); got.arrivedDuring(period) {
 		admitted := to.admitLateReply()
 		if !admitted {
 			return false
 		}
+		u.lateReplies = append(u.lateReplies, lateReply{to, period})
 	}
 	u.replaced++
 	return true
@@ -183,7 +185,35 @@ type criticalMark struct {
 	period uint32
 	first  store.Seq
 	depth  int // before first
-	late   int // replies admitted since
+	late   int // replies admitted since, without those that have failed or were backed out
+	undone int // puts from first on that were backed out
+}
+
+// putUndone is called with the queue's lock.
+func (mark *criticalMark) putUndone(seq store.Seq) {
+	if seq >= mark.first {
+		mark.undone++
+	} else {
+		mark.depth--
+	}
+}
+
+// lateReply is a put that admitLateReply has counted.
+type lateReply struct {
+	q      *Queue
+	period uint32
+}
+
+// forgetLateReplies gives back the places of all but the first n, whose puts have failed or are backed out.
+func (u *uow) forgetLateReplies(n int) {
+	for _, reply := range u.lateReplies[n:] {
+		reply.q.under(func() {
+			if mark := &reply.q.critical; mark.period == reply.period {
+				mark.late--
+			}
+		})
+	}
+	u.lateReplies = u.lateReplies[:n]
 }
 
 // admitLateReply lets a transmission queue take as many as it has sent in this period, and DeepQueue more. Two queue managers that
@@ -194,7 +224,7 @@ func (q *Queue) admitLateReply() (admitted bool) {
 	}
 	q.under(func() {
 		mark := &q.use().critical
-		sent := mark.depth + int(q.nextSeq-mark.first) - q.msgs.Len()
+		sent := mark.depth + int(q.nextSeq-mark.first) - mark.undone - q.msgs.Len()
 		admitted = mark.late < sent+alarm.DeepQueue
 		if admitted {
 			mark.late++

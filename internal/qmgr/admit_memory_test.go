@@ -129,12 +129,23 @@ func TestLateRepliesFollowWhatTheirTransmissionQueueSends(t *testing.T) {
 		r.wantPut(reply, 1, mqi.MQPMO_SYNCPOINT, want)
 		wantRC(t, r.c.Commit(bg), 0)
 	}
+	r.ok("ALTER QLOCAL(FAR) MAXDEPTH(1)") // replies that fail or are backed out neither take a place nor count as sent
+	serve(mqi.MQRC_Q_FULL)
+	serve(mqi.MQRC_Q_FULL)
+	r.ok("ALTER QLOCAL(FAR) MAXDEPTH(5000)")
+	r.wantPut(r.empty, 1, 0, 0)
+	_, _, err := tryGet(r.c, input, mqi.MQGMO_SYNCPOINT)
+	wantRC(t, err, 0)
+	r.wantPut(reply, 1, mqi.MQPMO_SYNCPOINT, 0)
+	wantRC(t, r.c.Backout(bg), 0)
+	_, _, err = tryGet(r.c, input, 0)
+	wantRC(t, err, 0)
 	for range alarm.DeepQueue {
 		serve(0)
 	}
 	serve(mqi.MQRC_STORAGE_NOT_AVAILABLE)
 	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
-	_, _, err := r.c.Get(bg, far, &md, &gmo, 1000)
+	_, _, err = r.c.Get(bg, far, &md, &gmo, 1000)
 	wantRC(t, err, 0)
 	serve(0)
 	serve(mqi.MQRC_STORAGE_NOT_AVAILABLE)

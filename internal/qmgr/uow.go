@@ -40,6 +40,8 @@ type uow struct {
 
 	own map[*Queue]*ownPuts // see uow_own.go
 
+	lateReplies []lateReply // see replaceGet
+
 	dry *DryRun // set if nothing is really put
 
 	summary              *unitSummary // nil unless a connection began the unit

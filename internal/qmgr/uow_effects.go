@@ -301,6 +301,7 @@ func (u *uow) giveBack(m *Manager) {
 	}
 	m.tracer.outcome(trace.Backout, u.gets, u.puts)
 	u.tx.FreeSpilled()
+	u.forgetLateReplies(0)
 	m.releaseShared(u, false)
 	var late store.Tx
 	u.giveBackAll(u.batches(), &late)
@@ -331,6 +332,7 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 			late.Remove(b.q.qid, b.q.msgs.At(p.slot).Seq, false)
 		}
 		b.shown++
+		b.q.critical.putUndone(b.q.msgs.At(p.slot).Seq)
 		b.q.msgs.Drop(p.slot)
 	}
 	for b.removed < len(b.gets) {
