@@ -13,9 +13,6 @@ import (
 // directOff is qmgrd without direct delivery.
 const directOff = "qmgrd-direct-off"
 
-// inModeAll ends the rows that are measured in the mode all of direct delivery. The others have the mode of a new group.
-const inModeAll = ", mode all"
-
 const (
 	groupProducers = 16
 	idleMessages   = 200
@@ -39,7 +36,7 @@ func (t *trial) groupRoute() (from, to *qmgrdConn, r *route, err error) {
 			"ALTER QMGR IGQ(ENABLED) CMDSCOPE(*)")
 	}
 	if t.peer == directOff && err == nil {
-		err = t.setDirect(from, "off")
+		err = runIn(t.dir, "", from.peer.program(), "group", "direct", from.peer.manager, "off")
 	}
 	if err := cmp.Or(err, to.peer.mqsc("DEFINE QLOCAL(IDLE)"),
 		from.peer.mqsc("DEFINE QREMOTE(OUT) RNAME(IN) RQMNAME(QM1)", "DEFINE QREMOTE(IDLE) RNAME(IDLE) RQMNAME(QM1)")); err != nil {
@@ -68,33 +65,23 @@ func (t *trial) intraGroup() error {
 	if err := t.intraGroupIdle("intra-group queuing, idle, persistent", from, to, true); err != nil {
 		return err
 	}
-	if err := t.intraGroupNonpersistent("", from, to, depth); err != nil || t.peer == directOff {
-		return err
-	}
-	if err := t.setDirect(from, "all"); err != nil {
-		return err
-	}
-	return t.intraGroupNonpersistent(inModeAll, from, to, depth)
+	return t.intraGroupNonpersistent(from, to, depth)
 }
 
-func (t *trial) setDirect(member *qmgrdConn, mode string) error {
-	return runIn(t.dir, "", member.peer.program(), "group", "direct", member.peer.manager, mode)
-}
-
-// intraGroupNonpersistent measures the rows that have nonpersistent messages, and adds a suffix to their names.
-func (t *trial) intraGroupNonpersistent(suffix string, from, to *qmgrdConn, depth counter) error {
+// intraGroupNonpersistent measures the rows that have nonpersistent messages.
+func (t *trial) intraGroupNonpersistent(from, to *qmgrdConn, depth counter) error {
 	body := make([]byte, shortSize)
-	if err := t.timeProducers("intra-group queuing, asynchronous"+suffix, from, depth, 1, t.items, func(c *qmgrdConn, n int) error {
+	if err := t.timeProducers("intra-group queuing, asynchronous", from, depth, 1, t.items, func(c *qmgrdConn, n int) error {
 		return c.putAll("OUT", n, body, false)
 	}); err != nil {
 		return err
 	}
-	if err := t.timeProducers("intra-group queuing, by turns"+suffix, from, depth, 1, max(t.items/20, 1), func(c *qmgrdConn, n int) error {
+	if err := t.timeProducers("intra-group queuing, by turns", from, depth, 1, max(t.items/20, 1), func(c *qmgrdConn, n int) error {
 		return repeatAndFlush(c, n, func(i int) error { return c.Put("OUT", body, i%2 == 0) })
 	}); err != nil {
 		return err
 	}
-	return t.intraGroupIdle("intra-group queuing, idle, nonpersistent"+suffix, from, to, false)
+	return t.intraGroupIdle("intra-group queuing, idle, nonpersistent", from, to, false)
 }
 
 func (t *trial) timeProducers(row string, from *qmgrdConn, depth counter, producers, each int, send func(*qmgrdConn, int) error) error {

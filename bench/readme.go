@@ -31,9 +31,7 @@ var headlines = []struct{ section, row, title string }{
 	{"parts", "NPMCLASS(HIGH): stop and start", "NPMCLASS(HIGH): messages kept across a restart"},
 	{"parts", "intra-group queuing", "Intra-group queuing of persistent messages"},
 	{"parts", "intra-group queuing, asynchronous", "Intra-group queuing of streamed nonpersistent messages"},
-	{"parts", "intra-group queuing, asynchronous" + inModeAll, "The same with direct delivery in the mode `all`"},
 	{"parts", "intra-group queuing, by turns", "Intra-group queuing of both kinds in turn"},
-	{"parts", "intra-group queuing, by turns" + inModeAll, "The same with direct delivery in the mode `all`"},
 	{"parts", "intra-group queuing, idle, nonpersistent", "Intra-group queuing: latency of a single nonpersistent message"},
 }
 

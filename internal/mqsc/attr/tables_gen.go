@@ -1550,8 +1550,7 @@ var enum238 = []EnumVal{
 
 var enum239 = []EnumVal{
 	{Word: "OFF"},
-	{Word: "PERSISTENT"},
-	{Word: "ALL"},
+	{Word: "ON"},
 }
 
 var enum240 = []EnumVal{
@@ -1721,105 +1720,100 @@ var enum262 = []EnumVal{
 }
 
 var enum263 = []EnumVal{
-	{Word: "OFF"},
-	{Word: "ON"},
-}
-
-var enum264 = []EnumVal{
 	{Word: "SUMMARY"},
 	{Word: "OPEN"},
 }
 
-var enum265 = []EnumVal{
+var enum264 = []EnumVal{
 	{Word: "OPEN"},
 	{Word: "CTLWAIT"},
 	{Word: "TIMINGOUT"},
 	{Word: "STALLED"},
 }
 
-var enum266 = []EnumVal{
+var enum265 = []EnumVal{
 	{Word: "QUIESCE"},
 	{Word: "FORCE"},
 }
 
-var enum267 = []EnumVal{
+var enum266 = []EnumVal{
 	{Word: "TIMEOUT"},
 	{Word: "DISCARD"},
 	{Word: "MOVE"},
 }
 
-var enum268 = []EnumVal{
+var enum267 = []EnumVal{
 	{Word: "YES", Const: "MQRAR_YES", Num: mqi.MQRAR_YES, HasNum: true},
 	{Word: "NO", Const: "MQRAR_NO", Num: mqi.MQRAR_NO, HasNum: true},
 }
 
-var enum269 = []EnumVal{
+var enum268 = []EnumVal{
 	{Word: "ALL", Const: "MQCHLD_ALL", Num: mqi.MQCHLD_ALL, HasNum: true, ShowOnly: true},
 	{Word: "PRIVATE", Const: "MQCHLD_PRIVATE", Num: mqi.MQCHLD_PRIVATE, HasNum: true},
 	{Word: "SHARED", Const: "MQCHLD_SHARED", Num: mqi.MQCHLD_SHARED, HasNum: true},
 	{Word: "FIXSHARED", Const: "MQCHLD_FIXSHARED", Num: mqi.MQCHLD_FIXSHARED, HasNum: true},
 }
 
-var enum270 = []EnumVal{
+var enum269 = []EnumVal{
 	{Word: "QMGRTBL", Const: "MQCHTAB_Q_MGR", Num: mqi.MQCHTAB_Q_MGR, HasNum: true},
 	{Word: "CLNTTBL", Const: "MQCHTAB_CLNTCONN", Num: mqi.MQCHTAB_CLNTCONN, HasNum: true},
 }
 
-var enum271 = []EnumVal{
+var enum270 = []EnumVal{
 	{Word: "NO", Const: "MQIS_NO", Num: mqi.MQIS_NO, HasNum: true},
 	{Word: "YES", Const: "MQIS_YES", Num: mqi.MQIS_YES, HasNum: true},
 }
 
-var enum272 = []EnumVal{
+var enum271 = []EnumVal{
 	{Word: "QMGR", Const: "MQINBD_Q_MGR", Num: mqi.MQINBD_Q_MGR, HasNum: true},
 	{Word: "GROUP", Const: "MQINBD_GROUP", Num: mqi.MQINBD_GROUP, HasNum: true},
 }
 
-var enum273 = []EnumVal{
+var enum272 = []EnumVal{
 	{Word: "YES", Const: "MQPO_YES", Num: mqi.MQPO_YES, HasNum: true},
 	{Word: "NO", Const: "MQPO_NO", Num: mqi.MQPO_NO, HasNum: true},
 }
 
-var enum274 = []EnumVal{
+var enum273 = []EnumVal{
 	{Word: "RETAINED", Const: "MQCLRT_RETAINED", Num: mqi.MQCLRT_RETAINED, HasNum: true},
 }
 
-var enum275 = []EnumVal{
+var enum274 = []EnumVal{
 	{Word: "LOCAL", Const: "MQCLRS_LOCAL", Num: mqi.MQCLRS_LOCAL, HasNum: true},
 	{Word: "GLOBAL", Const: "MQCLRS_GLOBAL", Num: mqi.MQCLRS_GLOBAL, HasNum: true},
 }
 
-var enum276 = []EnumVal{
+var enum275 = []EnumVal{
 	{Word: "COMMIT", Const: "MQIDO_COMMIT", Num: mqi.MQIDO_COMMIT, HasNum: true},
 	{Word: "BACKOUT", Const: "MQIDO_BACKOUT", Num: mqi.MQIDO_BACKOUT, HasNum: true},
 }
 
-var enum277 = []EnumVal{
+var enum276 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 	{Word: "TERMINATE", Const: "MQMODE_TERMINATE", Num: mqi.MQMODE_TERMINATE, HasNum: true},
 }
 
-var enum278 = []EnumVal{
+var enum277 = []EnumVal{
 	{Word: "STOPPED", Const: "MQCHS_STOPPED", Num: mqi.MQCHS_STOPPED, HasNum: true},
 	{Word: "INACTIVE", Const: "MQCHS_INACTIVE", Num: mqi.MQCHS_INACTIVE, HasNum: true},
 }
 
-var enum279 = []EnumVal{
+var enum278 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REFRESH_REPOSITORY_NO", Num: mqi.MQCFO_REFRESH_REPOSITORY_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REFRESH_REPOSITORY_YES", Num: mqi.MQCFO_REFRESH_REPOSITORY_YES, HasNum: true},
 }
 
-var enum280 = []EnumVal{
+var enum279 = []EnumVal{
 	{Word: "NORMAL", Const: "MQPO_NO", Num: mqi.MQPO_NO, HasNum: true},
 	{Word: "PURGE", Const: "MQPO_YES", Num: mqi.MQPO_YES, HasNum: true},
 }
 
-var enum281 = []EnumVal{
+var enum280 = []EnumVal{
 	{Word: "FAIL", Const: "MQACT_FAIL", Num: mqi.MQACT_FAIL, HasNum: true},
 }
 
-var enum282 = []EnumVal{
+var enum281 = []EnumVal{
 	{Word: "ALL", Const: "MQOT_ALL", Num: mqi.MQOT_ALL, HasNum: true},
 	{Word: "AUTHINFO", Const: "MQOT_AUTH_INFO", Num: mqi.MQOT_AUTH_INFO, HasNum: true},
 	{Word: "AUTHREC", Const: "MQOT_AUTH_REC", Num: mqi.MQOT_AUTH_REC, HasNum: true},
@@ -1841,30 +1835,30 @@ var enum282 = []EnumVal{
 	{Word: "TOPIC", Const: "MQOT_TOPIC", Num: mqi.MQOT_TOPIC, HasNum: true},
 }
 
-var enum283 = []EnumVal{
+var enum282 = []EnumVal{
 	{Word: "CONFIGEV", Const: "MQRT_CONFIGURATION", Num: mqi.MQRT_CONFIGURATION, HasNum: true},
 	{Word: "EXPIRY", Const: "MQRT_EXPIRY", Num: mqi.MQRT_EXPIRY, HasNum: true},
 	{Word: "NSPROC", Const: "MQRT_NSPROC", Num: mqi.MQRT_NSPROC, HasNum: true},
 	{Word: "PROXYSUB", Const: "MQRT_PROXYSUB", Num: mqi.MQRT_PROXYSUB, HasNum: true},
 }
 
-var enum284 = []EnumVal{
+var enum283 = []EnumVal{
 	{Word: "AUTHSERV", Const: "MQSECTYPE_AUTHSERV", Num: mqi.MQSECTYPE_AUTHSERV, HasNum: true},
 	{Word: "CLASSES", Const: "MQSECTYPE_CLASSES", Num: mqi.MQSECTYPE_CLASSES, HasNum: true},
 	{Word: "CONNAUTH", Const: "MQSECTYPE_CONNAUTH", Num: mqi.MQSECTYPE_CONNAUTH, HasNum: true},
 	{Word: "SSL", Const: "MQSECTYPE_SSL", Num: mqi.MQSECTYPE_SSL, HasNum: true},
 }
 
-var enum285 = []EnumVal{
+var enum284 = []EnumVal{
 	{Word: "FORCEREMOVE", Const: "MQACT_FORCE_REMOVE", Num: mqi.MQACT_FORCE_REMOVE, HasNum: true},
 }
 
-var enum286 = []EnumVal{
+var enum285 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REMOVE_QUEUES_NO", Num: mqi.MQCFO_REMOVE_QUEUES_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REMOVE_QUEUES_YES", Num: mqi.MQCFO_REMOVE_QUEUES_YES, HasNum: true},
 }
 
-var enum287 = []EnumVal{
+var enum286 = []EnumVal{
 	{Word: "ADVANCELOG", Const: "MQACT_ADVANCE_LOG", Num: mqi.MQACT_ADVANCE_LOG, HasNum: true},
 	{Word: "STATISTICS", Const: "MQACT_COLLECT_STATISTICS", Num: mqi.MQACT_COLLECT_STATISTICS, HasNum: true},
 	{Word: "PUBSUB", Const: "MQACT_PUBSUB", Num: mqi.MQACT_PUBSUB, HasNum: true},
@@ -1872,12 +1866,12 @@ var enum287 = []EnumVal{
 	{Word: "REDUCELOG", Const: "MQACT_REDUCE_LOG", Num: mqi.MQACT_REDUCE_LOG, HasNum: true},
 }
 
-var enum288 = []EnumVal{
+var enum287 = []EnumVal{
 	{Word: "DB2", Const: "MQQMFAC_DB2", Num: mqi.MQQMFAC_DB2, HasNum: true},
 	{Word: "IMSBRIDGE", Const: "MQQMFAC_IMS_BRIDGE", Num: mqi.MQQMFAC_IMS_BRIDGE, HasNum: true},
 }
 
-var enum289 = []EnumVal{
+var enum288 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 }
@@ -3564,7 +3558,6 @@ var attrs46 = []Attr{
 	{Name: "DIRMSGS", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, ZOS: true},
 	{Name: "ETCDMSGS", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, ZOS: true},
 	{Name: "CHLMSGS", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, ZOS: true},
-	{Name: "DIRSAFE", Type: TEnum, Scope: "s4", Enum: enum239, Display: Yes, ZOS: true},
 	{Name: "OBSMSGS", Type: TEnum, Scope: "s4", Default: "NO", Enum: enum240, Display: Selector, PCF: "MQIACF_OBSOLETE_MSGS", ID: mqi.MQIACF_OBSOLETE_MSGS, ZOS: true},
 }
 
@@ -3729,7 +3722,7 @@ var attrs53 = []Attr{
 	{Name: "WAITTHRD", Type: TInt, Doc: "input nodes waiting for a pool thread", Max: 9223372036854775807, Display: Yes},
 	{Name: "INFLIGHT", Type: TInt, Doc: "messages being processed", Max: 9223372036854775807, Display: Yes},
 	{Name: "POOLUSE", Type: TInt, Doc: "pool threads held", Max: 9223372036854775807, Display: Yes},
-	{Name: "COMPAT", Type: TEnum, Doc: "whether MQSI_AGGR_COMPAT_MODE is set", Enum: enum263, Display: Yes},
+	{Name: "COMPAT", Type: TEnum, Doc: "whether MQSI_AGGR_COMPAT_MODE is set", Enum: enum239, Display: Yes},
 	{Name: "WARN", Type: TListString, Doc: "warnings from START FLOW, and INPUT, OUTPUT or POISON while that problem lasts", MaxLen: 16, Display: Yes},
 	{Name: "LASTERR", Type: TString, MaxLen: 1024, Display: Yes},
 	{Name: "LASTMSGD", Type: TDate, Display: Yes},
@@ -3740,7 +3733,7 @@ var attrs53 = []Attr{
 // AGGRSTATUS
 var attrs54 = []Attr{
 	{Name: "AGGRNAME", Type: TString, Syn: []string{"AGGRSTATUS"}, MaxLen: 256, Display: Yes, Positional: true, Required: true, Generic: true},
-	{Name: "TYPE", Type: TEnum, Enum: enum264, Display: Yes},
+	{Name: "TYPE", Type: TEnum, Enum: enum263, Display: Yes},
 	{Name: "FLOW", Type: TName, Doc: "running fan-in flow, or NONE", MaxLen: 48, Display: Yes},
 	{Name: "QPREFIX", Type: TName, MaxLen: 8, Display: Yes},
 	{Name: "OPEN", Type: TInt, Doc: "open aggregations", Max: 9223372036854775807, Display: Yes},
@@ -3756,7 +3749,7 @@ var attrs54 = []Attr{
 	{Name: "PENDING", Type: TInt, Doc: "replies that the open aggregations await", Max: 9223372036854775807, Display: Yes},
 	{Name: "LATEFOLDER", Type: TString, Doc: "replies that open aggregations have awaited for over 5 seconds, as FOLDER:COUNT for the ten most frequent folders", MaxLen: 4096, Display: Yes},
 	{Name: "AGGRID", Type: THex, MaxLen: 48, Display: Yes},
-	{Name: "STATE", Type: TEnum, Enum: enum265, Display: Yes},
+	{Name: "STATE", Type: TEnum, Enum: enum264, Display: Yes},
 	{Name: "EXPECT", Type: TInt, Doc: "requests sent", Max: 9223372036854775807, Display: Yes},
 	{Name: "RECVD", Type: TInt, Doc: "replies stored", Max: 9223372036854775807, Display: Yes},
 	{Name: "AWAITED", Type: TString, Doc: "the first ten folders whose replies have not arrived", MaxLen: 4096, Display: Yes},
@@ -3767,12 +3760,12 @@ var attrs54 = []Attr{
 
 // STOP FLOW
 var attrs55 = []Attr{
-	{Name: "MODE", Type: TEnum, Doc: "FORCE backs out work still running after 5 seconds", Default: "QUIESCE", Enum: enum266, Define: Option, Alter: Option, Display: Selector},
+	{Name: "MODE", Type: TEnum, Doc: "FORCE backs out work still running after 5 seconds", Default: "QUIESCE", Enum: enum265, Define: Option, Alter: Option, Display: Selector},
 }
 
 // RESOLVE AGGR
 var attrs56 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum267, Define: Option, Alter: Option, Display: Selector, Required: true},
+	{Name: "ACTION", Type: TEnum, Enum: enum266, Define: Option, Alter: Option, Display: Selector, Required: true},
 	{Name: "AGGRNAME", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, Required: true},
 	{Name: "OLDER", Type: TInt, Doc: "only aggregations at least this many seconds old", Default: "0", Max: 999999999, Define: Option, Alter: Option, Display: Selector},
 	{Name: "QNAME", Type: TName, Doc: "queue on which ACTION(MOVE) puts the stored replies", MaxLen: 48, Define: Option, Alter: Option, Display: Selector},
@@ -3781,15 +3774,15 @@ var attrs56 = []Attr{
 // *
 var attrs57 = []Attr{
 	{Name: "ALL", Type: TGroup, Doc: "all attributes", Display: Selector},
-	{Name: "AUTHREC", Type: TEnum, Doc: "delete the authority records of the object too", Default: "YES", Enum: enum268, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_AUTHREC", ID: mqi.MQIACF_REMOVE_AUTHREC},
-	{Name: "CHLDISP", Type: TEnum, Scope: "s4", Default: "PRIVATE", Enum: enum269, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_DISP", ID: mqi.MQIACH_CHANNEL_DISP, ZOS: true},
-	{Name: "CHLTABLE", Type: TEnum, Doc: "table of server or of client channels", Default: "QMGRTBL", Enum: enum270, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_TABLE", ID: mqi.MQIACH_CHANNEL_TABLE},
+	{Name: "AUTHREC", Type: TEnum, Doc: "delete the authority records of the object too", Default: "YES", Enum: enum267, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_AUTHREC", ID: mqi.MQIACF_REMOVE_AUTHREC},
+	{Name: "CHLDISP", Type: TEnum, Scope: "s4", Default: "PRIVATE", Enum: enum268, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_DISP", ID: mqi.MQIACH_CHANNEL_DISP, ZOS: true},
+	{Name: "CHLTABLE", Type: TEnum, Doc: "table of server or of client channels", Default: "QMGRTBL", Enum: enum269, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_TABLE", ID: mqi.MQIACH_CHANNEL_TABLE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "FORCE", Type: TFlag, Doc: "change even if the object is in use", Enum: enum34, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the requested state", Default: "NO", Enum: enum271, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
-	{Name: "INDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum272, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_INBOUND_DISP", ID: mqi.MQIACH_INBOUND_DISP, ZOS: true},
+	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the requested state", Default: "NO", Enum: enum270, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
+	{Name: "INDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum271, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_INBOUND_DISP", ID: mqi.MQIACH_INBOUND_DISP, ZOS: true},
 	{Name: "LIKE", Type: TString, Doc: "object that supplies the values of omitted attributes", MaxLen: 10240, Define: Option, Alter: Option, Display: Selector},
-	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete even if the queue contains messages", Default: "NO", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete even if the queue contains messages", Default: "NO", Enum: enum272, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum27, Define: Option, Alter: Option, Display: Selector, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 	{Name: "WHERE", Type: TString, Doc: "filter: keyword, operator, value", Display: Selector},
@@ -3797,8 +3790,8 @@ var attrs57 = []Attr{
 
 // CLEAR TOPICSTR
 var attrs58 = []Attr{
-	{Name: "CLRTYPE", Type: TEnum, Syn: []string{"CLTRTYPE"}, Scope: "s0", Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_TYPE", ID: mqi.MQIACF_CLEAR_TYPE, Required: true},
-	{Name: "SCOPE", Type: TEnum, Scope: "s0", Default: "LOCAL", Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_SCOPE", ID: mqi.MQIACF_CLEAR_SCOPE},
+	{Name: "CLRTYPE", Type: TEnum, Syn: []string{"CLTRTYPE"}, Scope: "s0", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_TYPE", ID: mqi.MQIACF_CLEAR_TYPE, Required: true},
+	{Name: "SCOPE", Type: TEnum, Scope: "s0", Default: "LOCAL", Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_SCOPE", ID: mqi.MQIACF_CLEAR_SCOPE},
 	{Name: "TOPICSTR", Type: TString, MaxLen: 10240, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
 }
 
@@ -3814,16 +3807,16 @@ var attrs60 = []Attr{
 
 // RESOLVE CHANNEL
 var attrs61 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
+	{Name: "ACTION", Type: TEnum, Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
 }
 
 // STOP CHANNEL
 var attrs62 = []Attr{
 	{Name: "CLIENTID", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CLIENT_ID", ID: mqi.MQCACH_CLIENT_ID},
 	{Name: "CONNAME", Type: TString, MaxLen: 264, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
+	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
 }
 
 // PURGE CHANNEL
@@ -3859,53 +3852,53 @@ var attrs67 = []Attr{
 // REFRESH CLUSTER
 var attrs68 = []Attr{
 	{Name: "CLUSTER", Type: TName, Doc: "cluster, or * for all", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
+	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
 }
 
 // RECOVER CFSTRUCT
 var attrs69 = []Attr{
-	{Name: "TYPE", Type: TEnum, Doc: "PURGE also discards persistent messages", Default: "NORMAL", Enum: enum280, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+	{Name: "TYPE", Type: TEnum, Doc: "PURGE also discards persistent messages", Default: "NORMAL", Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
 }
 
 // RESET CFSTRUCT
 var attrs70 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum281, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
+	{Name: "ACTION", Type: TEnum, Enum: enum280, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
 }
 
 // REFRESH QMGR
 var attrs71 = []Attr{
 	{Name: "INCLINT", Type: TInt, Doc: "minutes", Default: "0", Max: 999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_INTERVAL", ID: mqi.MQIACF_REFRESH_INTERVAL},
 	{Name: "NAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_OBJECT_NAME", ID: mqi.MQCACF_OBJECT_NAME, Generic: true},
-	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum282, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
-	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum283, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
+	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum281, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum282, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
 }
 
 // REFRESH SECURITY
 var attrs72 = []Attr{
-	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum284, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
+	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum283, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
 }
 
 // RESET CLUSTER
 var attrs73 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum285, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+	{Name: "ACTION", Type: TEnum, Enum: enum284, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true},
 	{Name: "QMID", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum286, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
+	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum285, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
 }
 
 // RESET QMGR
 var attrs74 = []Attr{
 	{Name: "CHILD", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CHILD", ID: mqi.MQCA_CHILD},
 	{Name: "PARENT", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_PARENT", ID: mqi.MQCA_PARENT},
-	{Name: "TYPE", Type: TEnum, Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum286, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 }
 
 // RESUME QMGR
 var attrs75 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum288, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 }
 
@@ -3913,9 +3906,9 @@ var attrs75 = []Attr{
 var attrs76 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum288, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum289, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum288, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 }
 
 // DELETE SUB
@@ -4034,7 +4027,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "FLSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AVGUSEC", "BACKOUTS", "COMPAT", "DESCR", "EXCEPTIONS", "EXCS", "FNODE", "FROM", "FTERM", "INFLIGHT", "INPUTS", "LASTERR", "LASTMSGD", "LASTMSGT", "MSGS", "MSGSIN", "MSGSOUT", "NTYPE", "POOLUSE", "BUSYTIME", "ROLE", "STATE", "STATUS", "THREAD", "THREADMAX", "THREADS", "TO", "TTERM", "TYPE", "WAITTHRD", "WARN"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FNODE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FLOW"}, Display: []string{"AGGRNAME", "ALLMSGS", "ALTDATE", "ALTTIME", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "ADDHDR", "CLNTWAIT", "DELHDR", "MAXMSGL", "SETHDR", "TOPICOBJ", "URLPATH", "WAITINT"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "FWIRE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FROM", "TO"}, Display: []string{"ALTDATE", "ALTTIME", "DEFORDER", "FROM", "FTERM", "SEQ", "TO", "TTERM"}, Success: "AMQ8983I"},
-	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL", "ROLE", "DIRECT", "DIRMSGS", "ETCDMSGS", "CHLMSGS", "DIRSAFE"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
+	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL", "ROLE", "DIRECT", "DIRMSGS", "ETCDMSGS", "CHLMSGS"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
 	{Verb: "DISPLAY", Object: "LISTENER", NeedName: NameGeneric, Priority: 1, Optional: []string{"TRPTYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BACKLOG", "CONTROL", "DESCR", "IPADDR", "PORT"}, Success: "AMQ8630I", PCF: "MQCMD_INQUIRE_LISTENER", PCFNum: mqi.MQCMD_INQUIRE_LISTENER},
 	{Verb: "DISPLAY", Object: "LOG", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, Display: []string{"COMMANDS"}, PCF: "MQCMD_INQUIRE_LOG", PCFNum: mqi.MQCMD_INQUIRE_LOG},
 	{Verb: "DISPLAY", Object: "LSSTATUS", NeedName: NameGeneric, Priority: 1, Display: []string{"BACKLOG", "CONTROL", "DESCR", "IPADDR", "PID", "PORT", "STARTDA", "STARTTI", "STATUS", "TRPTYPE"}, Success: "AMQ8631I", PCF: "MQCMD_INQUIRE_LISTENER_STATUS", PCFNum: mqi.MQCMD_INQUIRE_LISTENER_STATUS},

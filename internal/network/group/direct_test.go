@@ -43,12 +43,12 @@ func (m *member) awaitLink(t testing.TB, to *member) {
 	})
 }
 
-func TestModeChoosesWhatGoesDirectly(t *testing.T) {
+func TestDirectDeliveryIsOnUntilTurnedOff(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineTraffic(a, b)
-	a.WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)", "DIRSAFE(ALL)")
-	equal(t, strings.Contains(fmt.Sprint(a.Explain("queue=NEXT").Steps), "delivers only persistent messages directly"), true)
+	a.WaitFor("DISPLAY GROUP", "DIRECT(ON)")
+	equal(t, strings.Contains(fmt.Sprint(a.Explain("queue=NEXT").Steps), "directly, if the target is active"), true)
 	next := a.Trace("queue=NEXT")
 	path := func(m *mq.Message) string {
 		check(t, m.Properties.Set("color", "red"))
@@ -63,11 +63,11 @@ func TestModeChoosesWhatGoesDirectly(t *testing.T) {
 	}
 	testnet.Eventually(t, "a direct delivery", func() bool { return path(persistent("kept")) == "direct" })
 	equal(t, a.sentDirectly(b), "1")
-	equal(t, path(mq.NewText("volatile")), "etcd")
-	setDirect(t, direct.All, a, b)
 	testnet.Eventually(t, "a nonpersistent one", func() bool { return path(mq.NewText("volatile")) == "direct" })
 	setDirect(t, direct.Off, a, b)
 	equal(t, path(persistent("kept")), "etcd")
+	setDirect(t, direct.On, a, b)
+	testnet.Eventually(t, "a direct delivery again", func() bool { return path(mq.NewText("volatile")) == "direct" })
 }
 
 // The target's commit would need etcd, or a link of its own.

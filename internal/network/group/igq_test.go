@@ -128,7 +128,7 @@ func (p *paths) deadLettered(reason mqi.RC, queue string) {
 
 func runPaths(t *testing.T, c node.Config, cases map[string]func(*paths)) {
 	t.Parallel()
-	for _, mode := range []direct.Mode{direct.Off, direct.All} {
+	for _, mode := range []direct.Mode{direct.Off, direct.On} {
 		t.Run(string(mode), func(t *testing.T) { runPathsIn(t, c, mode, cases) })
 	}
 }

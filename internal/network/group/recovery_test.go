@@ -18,7 +18,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/group"
-	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -189,14 +188,11 @@ func TestRollingUpgradeOfAGroup(t *testing.T) {
 			upgraded.Upgrade()
 			waitJoined(t, members...)
 		})
-		if step == 0 {
-			mode, err := node.Direct(t.Context(), upgraded.config, "")
-			check(t, err)
-			equal(t, mode, direct.Persistent)
-			_, err = node.Direct(t.Context(), upgraded.config, direct.All)
-			check(t, err)
+		upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ON)")
+		if step == 0 { // the others still have the mode persistent
+			members[1].WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)")
+			sendNonpersistentDirectly(t, upgraded, members[1])
 		}
-		upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ALL)")
 	}
 	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
 	goBack(t, members)
@@ -204,6 +200,24 @@ func TestRollingUpgradeOfAGroup(t *testing.T) {
 	members[0].Stop()
 	members[0].checkFinds(t, "")
 	wantTexts(t, members[1].Drain("KEPT"), kept...)
+}
+
+// sendNonpersistentDirectly sends until some messages have gone directly, and checks that all arrive once and in order.
+func sendNonpersistentDirectly(t *testing.T, from, to *member) {
+	to.MQSC("DEFINE QLOCAL(FAST)")
+	from.MQSC("DEFINE QREMOTE(TO.FAST) RNAME(FAST) RQMNAME(%s)", to.Name)
+	before := from.sentDirectly(to)
+	var sent []string
+	testnet.Eventually(t, "a nonpersistent direct delivery", func() bool {
+		for range 20 {
+			sent = append(sent, fmt.Sprint(len(sent)))
+			from.PutMessage("TO.FAST", mq.NewText(sent[len(sent)-1]))
+		}
+		return from.sentDirectly(to) != before
+	})
+	from.WaitDepth(sharedXmitQ, 0)
+	to.WaitDepth("FAST", len(sent))
+	wantTexts(t, to.Drain("FAST"), sent...)
 }
 
 // goBack returns the last member to the previous release while messages go directly to it.

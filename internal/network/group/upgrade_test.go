@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/version"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -19,18 +21,28 @@ func TestGroupDataOfEachRelease(t *testing.T) {
 	t.Parallel()
 	for _, release := range testnet.ReleasesSince(testnet.EighthRelease) {
 		for how, end := range testnet.Ends {
-			for _, mode := range []direct.Mode{direct.Off, direct.Persistent, direct.All} {
-				t.Run(release+" "+how+" "+string(mode), func(t *testing.T) { openGroup(t, release, mode, end) })
+			for _, mode := range []string{"off", "persistent", "all"} {
+				t.Run(release+" "+how+" "+mode, func(t *testing.T) { openGroup(t, release, mode, end) })
 			}
 		}
 	}
 }
 
-func openGroup(t *testing.T, release string, mode direct.Mode, end func(*testnet.Node)) {
+func openGroup(t *testing.T, release, stored string, end func(*testnet.Node)) {
 	members := startGroup(t, 2, node.Config{}, testnet.Options{Release: release})
 	from, to := members[0], members[1]
 	defineTraffic(members...)
-	setDirect(t, mode, members...)
+	mode := direct.On
+	if stored != "persistent" { // the default of those releases
+		var err error
+		mode, err = direct.ParseMode(stored)
+		check(t, err)
+		_, err = node.Direct(t.Context(), from.config, mode)
+		check(t, err)
+	}
+	for _, m := range members {
+		m.WaitFor("DISPLAY GROUP", "DIRECT("+strings.ToUpper(stored)+")")
+	}
 	from.share("KEPT", "")
 	from.Put("KEPT", numbered(3)...)
 	if mode != direct.Off {
@@ -94,17 +106,33 @@ func upgradeGroupTogether(t *testing.T, release string) {
 	testnet.UpgradeTogether(members[2].Node, members[1].Node, members[0].Node)
 	waitJoined(t, members...)
 
-	wantMode := direct.Off
-	if testnet.IsSince(testnet.EighthRelease, release) {
-		wantMode = direct.Persistent
-	}
 	mode, err := node.Direct(t.Context(), members[0].config, "")
 	check(t, err)
-	equal(t, mode, wantMode)
-	setDirect(t, direct.All, members...)
+	equal(t, mode, direct.On)
 	withTraffic(t, members, func() { members[1].awaitLink(t, members[2]) })
 	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")
 	members[0].Stop()
 	members[0].checkFinds(t, "")
 	wantTexts(t, members[1].Drain("KEPT"), kept...)
+}
+
+func TestMemberDoesNotJoinBesideAnOldRelease(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+	old := "qsg/" + a.config.Group + "/v/active/OLD" // 0.8.0 writes no key in synced with it
+	client, err := a.config.Connect(t.Context())
+	check(t, err)
+	_, err = client.Put(t.Context(), old, "process")
+	check(t, errors.Join(err, client.Close()))
+	a.WaitFor("DISPLAY GROUP", "DIRECT(OFF)")
+
+	a.Restart()
+	a.WaitLog("member OLD is active with 0.8.0 or earlier", version.UpgradeStep)
+	client, err = a.config.Connect(t.Context())
+	check(t, err)
+	_, err = client.Delete(t.Context(), old)
+	check(t, errors.Join(err, client.Close()))
+	waitJoined(t, a)
+	a.WaitFor("DISPLAY GROUP", "DIRECT(ON)")
 }

@@ -138,7 +138,7 @@ func TestTopRender(t *testing.T) {
 	v := fedView(picture(1), picture(3))
 	want := []string{
 		"qmgrd top  QM1  Running  up 3s",
-		"connections 3  commits/s 500  syncs/s 50  written/s 2.0 KiB  log 64.0 MiB",
+		"connections 3  commits/s 500  syncs/s 50  written/s 2.0 KiB  log 64 MiB",
 		"topics 130 (+10/s, +20 in 2s)  subscriptions 4  published/s 30",
 		"",
 		"QUEUE                                      DEPTH  FULL   PUT/s   GET/s   IN  OUT",

@@ -37,7 +37,7 @@ var (
 	IGQUndeliverable = unexpected("igq_undeliverable", "intra-group queuing can neither deliver nor dead-letter a nonpersistent message",
 		"repair its destination, empty SYSTEM.DEAD.LETTER.QUEUE, or set DEADQ")
 	IGQInTransit = unexpected("igq_in_transit", "this member failed during the direct delivery of a nonpersistent message, on release 0.8.0",
-		"upgrade every member, or run qmgrd group direct QM persistent")
+		"check whether the messages have arrived, and send the others again")
 	StructureRecovered = expected("structure_recovered", "RECOVER CFSTRUCT removed them", "use persistent messages, and no TYPE(PURGE)")
 	GroupDissolved     = unexpected("group_dissolved", "the last member left its queue-sharing group with --force",
 		"empty the shared queues before leaving")

@@ -4,7 +4,7 @@ package direct
 type View struct {
 	Member, Run string
 	Revision    int64
-	Mode        Mode  // Off unless every active member knows direct delivery
+	Mode        Mode
 	SenderFence int64 // 0 if the sender is not active
 	Cut         int64 // the revision of the sender's last cut
 	Copies      bool  // the group holds copies of a frame from the sender

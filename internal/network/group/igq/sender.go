@@ -55,11 +55,10 @@ func (s *Sender) Commit(u backend.Unit) error {
 	if len(targets) == 0 {
 		return s.member.Commit(u)
 	}
-	mode := s.member.DirectMode()
-	if mode == direct.Off {
+	if s.member.DirectMode() == direct.Off {
 		return s.counted(u, s.member.Commit(u))
 	}
-	if next := newUnit(u, mode); next != nil && len(targets) == 1 {
+	if next := newUnit(u); next != nil && len(targets) == 1 {
 		if l := s.linkTo(targets[0], true); l != nil {
 			return s.commitOn(l, u, next)
 		}
@@ -117,7 +116,7 @@ func targetsOf(puts []backend.Put) (keys []mqi.ID) {
 }
 
 // newUnit returns nil if a unit for one member cannot go directly.
-func newUnit(u backend.Unit, mode direct.Mode) *unit {
+func newUnit(u backend.Unit) *unit {
 	if u.Direct == nil {
 		return nil
 	}
@@ -125,7 +124,7 @@ func newUnit(u backend.Unit, mode direct.Mode) *unit {
 	for i, p := range u.Puts {
 		next.bytes += direct.Size(len(p.Head), p.Body.Len())
 		// Any member could report the expiry of a copy.
-		if p.Queue != xmitq.IGQQueue || !mode.Carries(p.Persistent) || p.ReportsExpiry || len(p.Body) != 1 || next.bytes > direct.MaxUnit {
+		if p.Queue != xmitq.IGQQueue || p.ReportsExpiry || len(p.Body) != 1 || next.bytes > direct.MaxUnit {
 			return nil
 		}
 		body, err := p.Body[0].Read()

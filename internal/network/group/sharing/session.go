@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/version"
 )
 
 const (
@@ -95,22 +96,24 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 		return 0, err
 	}
 	active := m.keys.key(Active, m.opt.Name)
-	old, err := c.Get(ctx, active)
+	before, err := c.Txn(ctx).Then(clientv3.OpGet(active), clientv3.OpGet(m.keys.key(Active, ""), clientv3.WithPrefix()),
+		clientv3.OpGet(m.keys.key(m.releaseProof(), ""), clientv3.WithPrefix())).Commit()
 	if err != nil {
 		return 0, err
 	}
-	var oldFence int64
-	if len(old.Kvs) > 0 {
-		if oldFence = old.Kvs[0].ModRevision; m.lease != 0 && string(old.Kvs[0].Value) != m.process {
-			return 0, fmt.Errorf("a copy of %s is active in the group", m.opt.Name)
-		}
+	old := entryAt(before, 0)
+	if old.Revision != 0 && m.lease != 0 && old.Value != m.process {
+		return 0, fmt.Errorf("a copy of %s is active in the group", m.opt.Name)
+	}
+	if err := m.refuseOldMembers(before.Responses[1].GetResponseRange().Kvs, before.Responses[2].GetResponseRange().Kvs); err != nil {
+		return 0, err
 	}
 	lease, err := c.Grant(ctx, int64(m.opt.Lease/time.Second))
 	if err != nil {
 		return 0, err
 	}
 	ops := []clientv3.Op{clientv3.OpPut(active, m.process, clientv3.WithLease(lease.ID)), clientv3.OpGet(m.keys.key(lanes, m.opt.Name)),
-		clientv3.OpPut(m.keys.key(levels, m.opt.Name), protocolLevel, clientv3.WithLease(lease.ID))}
+		clientv3.OpPut(m.keys.key(levels, m.opt.Name), protocolLevel+" "+version.Version, clientv3.WithLease(lease.ID))}
 	if m.opt.DeliveryQueue != "" {
 		ops = append(ops, clientv3.OpPut(m.keys.key(receipts, m.opt.Name), m.process))
 	}
@@ -118,7 +121,7 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 		ops = append(ops, clientv3.OpPut(m.keys.key(links, m.opt.Name), m.opt.LinkAddress, clientv3.WithLease(lease.ID)),
 			clientv3.OpPut(m.keys.key(synced, m.opt.Name), ""))
 	}
-	resp, err := c.Txn(ctx).If(unchanged(active, oldFence), hasValue(m.keys.key(Roster, m.opt.Name), m.opt.Instance)).Then(ops...).Commit()
+	resp, err := c.Txn(ctx).If(unchanged(active, old.Revision), hasValue(m.keys.key(Roster, m.opt.Name), m.opt.Instance)).Then(ops...).Commit()
 	if err != nil {
 		return 0, err
 	}

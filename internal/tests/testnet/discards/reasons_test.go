@@ -270,7 +270,7 @@ func killRelease080DuringADirectDelivery(t *testing.T) *testnet.Node {
 	qsgtest.Start(t, a, b)
 	config, err := node.Load(filepath.Join(a.Dir(), daemon.GroupDir))
 	check(t, err)
-	_, err = node.Direct(t.Context(), config, direct.All)
+	_, err = node.Direct(t.Context(), config, direct.On)
 	check(t, err)
 	b.MQSC("DEFINE QLOCAL(Q)")
 	a.MQSC("DEFINE QREMOTE(R) RNAME(Q) RQMNAME(B)")

@@ -32,7 +32,7 @@ func TestGroupHistories(t *testing.T) {
 	seeds := map[string][]uint64{}
 	t.Cleanup(func() { reportCoverage(t, seeds, count, rareGroupStates) })
 	for seed := from; seed < from+count; seed++ {
-		for _, mode := range []direct.Mode{direct.Off, []direct.Mode{direct.Persistent, direct.All}[seed%2]} {
+		for _, mode := range []direct.Mode{direct.Off, direct.On} {
 			t.Run(fmt.Sprint(seed, "/", mode), func(t *testing.T) {
 				t.Parallel()
 				w := runGroupSeed(t, seed, mode)

@@ -119,8 +119,11 @@ func Evict(ctx context.Context, c Config, member string) (waiting int, err error
 
 // Direct returns the group's mode of direct delivery, after it has changed it to next unless that is empty.
 func Direct(ctx context.Context, c Config, next direct.Mode) (mode direct.Mode, err error) {
-	if c.External() && next != "" && next != direct.Off {
+	switch {
+	case c.External() && next == direct.On:
 		return mode, fmt.Errorf("group %s uses an external etcd, so its members have no port for direct delivery", c.Group)
+	case c.External():
+		return direct.Off, nil
 	}
 	client, err := c.Connect(ctx)
 	if err != nil {
