@@ -21,9 +21,8 @@ const (
 
 // helpCommand returns qmgrd help.
 func helpCommand(e *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "help [command] [WORD...]", Short: "Help about any command or code, and the pages of the manual",
-		Long: "Help provides help for any command in the application.\nSimply type qmgrd help [path to command] for full details.\n\n" +
-			"It also prints a page or section of the manual, or finds the sections that have all the words.\n" +
+	return &cobra.Command{Use: "help [WORD...]", Short: "explain a command or a code, print a page of the manual, or search it",
+		Long: "help prints the help of a command, a page or section of the manual, or the sections that have all the words.\n" +
 			"It explains reason codes and message identifiers. If a word is also a command, that comes first.\n" +
 			"A file that a message names, such as docs/http.md, is a page too. At a terminal, a long text goes to $PAGER or less.",
 		Example: cli.Examples("qmgrd help index", "qmgrd help getting-started", "qmgrd help channels#troubleshooting",

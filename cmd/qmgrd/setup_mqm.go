@@ -47,7 +47,7 @@ func setupMQMCommand(e *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "setup-mqm", Short: "give this host IBM's layout: /opt/mqm, /var/mqm and the user mqm", Args: cobra.NoArgs,
 		Long: "setup-mqm prepares a host for scripts that were written for IBM MQ. Afterwards root, mqm and the members of the group mqm\n" +
 			"share the queue managers in /var/mqm/qmgrs, and those members administer each new one. It refuses a host that has\n" +
-			"IBM MQ, or queue managers that it would hide. See qmgrd help docs/scripts.md.",
+			"IBM MQ, or queue managers that it would hide. See qmgrd help scripts.",
 		Example: cli.Examples("qmgrd setup-mqm"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("data") {

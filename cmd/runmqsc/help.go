@@ -98,6 +98,6 @@ func (s *session) manual(ctx context.Context, query url.Values) string {
 	defer cancel()
 	query.Set("columns", strconv.Itoa(s.width()))
 	var reply struct{ Text string }
-	_ = d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/manual/text", Query: query}, &reply) // an older release has none
+	_ = d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/manual/text", Query: query}, &reply) // the help does without it
 	return textfile.EscapeLines(reply.Text)
 }

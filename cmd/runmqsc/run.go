@@ -218,7 +218,7 @@ func (s *session) unavailable(err error) int {
 	if s.f.json {
 		return s.refuse(m.ID + ": " + m.Text())
 	}
-	if no != nil && no.unreachable { // monitors test for AMQ9202E; scripts for earlier releases test for the line that follows
+	if no != nil && no.unreachable { // monitors test for AMQ9202E
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E", Inserts: []string{"Check the address and the listener."}}, plainIDs()))
 	}
 	fmt.Fprintf(s.out, "%s\n\n", no.withoutAdvice(mqsc.MessageLine(m, plainIDs())))

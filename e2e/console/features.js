@@ -264,13 +264,9 @@ test('a finding leads to its section of the manual, which can be searched', asyn
   await open(page, 'network');
 });
 
-test('bookmarks of pages and sections that have moved still open them', async () => {
-  await open(page, 'manual?page=persistence');
-  await see(page, 'article h1', 'Guarantees: What survives a stop');
+test('a bookmark opens a page of the reference, or a page without the section', async () => {
   await open(page, 'manual?page=routes&section=replies-and-reports');
   await see(page, 'article h2:focus', 'Replies and reports');
-  await open(page, 'manual?page=backup&section=after-a-restore');
-  await see(page, 'article h1', 'Restoring a queue manager: After a restore');
   await open(page, 'manual?page=backup&section=unknown');
   await see(page, 'article h1', 'Backing up');
   await open(page, 'network');

@@ -48,7 +48,7 @@ func TestContainersOwnListenerIsNotDrift(t *testing.T) {
 			for command := range strings.Lines(builtIn + c.live) {
 				qmgrtest.MustRun(t, qm, "QM1", command)
 			}
-			service := diff.New(qm, nil, func() []executor.Command { return admin.Commands() })
+			service := diff.New(qm, func() []executor.Command { return admin.Commands() })
 			service.BuiltIn = (&process{opt: Options{Container: c.container}, qm: qm}).builtInListener
 			report, err := service.Drift(t.Context(), auth.System("x"), []diff.Script{{Name: "config.mqsc", Text: []byte(c.script)}})
 			if err != nil || len(report.Changes) != c.changes || len(report.Failures) > 0 {

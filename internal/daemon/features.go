@@ -44,7 +44,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		}
 	}
 	m, err := qmgr.Open(f.options)
-	d.diffs = diff.New(m, d.changes, d.scratchCommands)
+	d.diffs = diff.New(m, d.scratchCommands)
 	d.diffs.BuiltIn = d.builtInListener
 	return m, err
 }

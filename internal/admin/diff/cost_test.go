@@ -26,7 +26,7 @@ func withSubscriptions(t testing.TB, n int) (*qmgr.Manager, *diff.Service, []dif
 	if err := exporter.Write(m, &script, exporter.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	return m, diff.New(m, nil, func() []executor.Command { return admin.Commands() }), []diff.Script{{Name: "export", Text: script.Bytes()}}
+	return m, diff.New(m, func() []executor.Command { return admin.Commands() }), []diff.Script{{Name: "export", Text: script.Bytes()}}
 }
 
 func BenchmarkPredictOwnExport(b *testing.B) {

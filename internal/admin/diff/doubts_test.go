@@ -2,6 +2,7 @@ package diff_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
@@ -25,7 +26,7 @@ func TestRetainedPublicationsMakeAPredictionUncertain(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := "DEFINE SUB(NONE) TOPICSTR('other') DEST(A)\nDEFINE SUB(SOME) TOPICSTR('r/#') DEST(A)\nDELETE QLOCAL(Q)\nDEFINE QLOCAL(BAD) PASWD(hunter2)"
-	report, err := diff.New(m, nil, func() []executor.Command { return admin.Commands() }).
+	report, err := diff.New(m, func() []executor.Command { return admin.Commands() }).
 		Predict(t.Context(), auth.System("root"), []diff.Script{{Name: "s", Text: []byte(script)}})
 	if err != nil {
 		t.Fatal(err)
@@ -35,5 +36,15 @@ func TestRetainedPublicationsMakeAPredictionUncertain(t *testing.T) {
 	}
 	if len(report.Failures) != 1 || report.Failures[0].Command != "DEFINE QLOCAL(BAD)" {
 		t.Errorf("failures: %v", report.Failures)
+	}
+}
+
+func TestExportOf040IsRefused(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{User: "root"})
+	script := "* qmgrd export of queue manager " + m.Name() + "\nDEFINE QLOCAL(A)\n"
+	_, err := diff.New(m, func() []executor.Command { return admin.Commands() }).
+		Predict(t.Context(), auth.System("root"), []diff.Script{{Name: "s", Text: []byte(script)}})
+	if err == nil || !strings.Contains(err.Error(), "save a new export") {
+		t.Errorf("got %v", err)
 	}
 }

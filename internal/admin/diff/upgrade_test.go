@@ -22,8 +22,10 @@ DELETE QLOCAL(SYSTEM.ADMIN.LOGGER.EVENT) AUTHREC(NO)`)
 			saved := export(t, n, "")
 			others := []string{export(t, n, "all=true"), export(t, n, "type=queue"), export(t, n, "name=A"), export(t, n, "export=authrec")}
 			n.Upgrade()
-			for _, script := range others {
-				expect(t, n, script, 0)
+			if testnet.IsSince(testnet.FifthRelease, release) { // earlier exports are refused
+				for _, script := range others {
+					expect(t, n, script, 0)
+				}
 			}
 			expect(t, n, export(t, n, ""), 0)
 			if release != testnet.PreviousRelease { // only its complete export must still compare

@@ -63,8 +63,7 @@ func Find(getenv func(string) string, name string) (socket string, err error) {
 	return "", mqi.Wrap("MQCONN", name, mqi.MQRC_Q_MGR_NAME_ERROR, err)
 }
 
-// Dial connects to a socket and upgrades the connection. It also returns the queue manager's CCSID, or 0 for release 0.4.0.
-// Its error is an *mqi.Error.
+// Dial connects to a socket and upgrades the connection. It also returns the queue manager's CCSID. Its error is an *mqi.Error.
 func Dial(ctx context.Context, socket string, pid int) (net.Conn, int32, error) {
 	rc := mqi.RC(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
 	conn, err := paths.DialSocket(ctx, socket)

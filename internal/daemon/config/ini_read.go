@@ -21,6 +21,7 @@ var urlUser = regexp.MustCompile(`://.*@`)
 // key is a warning, so that a file written for IBM MQ does not prevent a start; a known key with a bad value is an error.
 func Read(dir string, overrides ...string) (Config, error) {
 	var c Config
+	c.Channels.LimitFastBatches = true
 	if err := c.read(filepath.Join(dir, FileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return c, err
 	}

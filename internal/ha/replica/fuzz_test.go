@@ -56,7 +56,7 @@ func FuzzPayload(f *testing.F) {
 		f.Add(b)
 	}
 	f.Add([]byte(`{"protocol":1,"queueManager":"QM1","from":"beta","to":"alpha"}`))
-	f.Add([]byte(`{"id":1,"group":2,"phase":3,"retired":[4],"replicas":{"beta":{"inSync":true}}}`))
+	f.Add([]byte(`{"id":1,"readsPatches":true,"group":2,"phase":3,"retired":[4],"replicas":{"beta":{"inSync":true}}}`))
 	c := Config{QueueManager: "QM1", Name: "alpha", Instances: []Instance{{"alpha", "a:1"}, {"beta", "b:1"}}}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if in, err := parseEnvelope(b); err == nil {

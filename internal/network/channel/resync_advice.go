@@ -54,7 +54,7 @@ func (t *terms) outOfSequence(sent, expected, last int32) error {
 }
 
 // withLastBatch adds the receiver's last batch to a sequence error, for comparison with the report of a rejoin. The sender does this
-// because a receiver of version 0.5.0 reports only the number that it expects.
+// because the receiver's error has only the number that it expects.
 func withLastBatch(err error, committed frame.LUWID) error {
 	f, ok := errors.AsType[*failure](err)
 	if !ok || f.kind != sequenceError || committed == 0 {

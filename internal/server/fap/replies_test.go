@@ -16,7 +16,7 @@ func TestHandshakeReplyFlags(t *testing.T) {
 		product string
 		process int32
 		want    byte
-	}{{"MQJB09040400", 0, 0}, {"MQCC09040100", 4711, 0}, {"MQCC09040100", 0, wire.FlagWhole}} {
+	}{{"MQJB09040400", 0, 0}, {"MQCC09040100", 4711, 0}, {"MQCC09040100", 0, 0}} {
 		p, id := s.dial(t), firstID()
 		id.Product, id.ProcessID, id.HeartbeatIv, id.MaxMsgLength = c.product, c.process, 999, 1<<20
 		p.sendH(p.header(wire.InitialData, 0, 0, wire.FlagConfirm), wire.API{}, id)

@@ -8,7 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// postDiff serves qmgrd diff. --drift has its own path, so that an earlier release refuses it instead of reporting no differences.
+// postDiff serves qmgrd diff. --drift has its own path.
 func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Diff == nil {
 		return exchange.Refuse("MQWB9104E", "this server cannot compare scripts")

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -20,10 +19,9 @@ type address string
 func (a *address) String() string { return string(*a) }
 func (a *address) Type() string   { return "string" }
 
-// Set accepts a list that has a usable address, because a client skips the others.
 func (a *address) Set(text string) error {
 	text = hostport.Normalize(text)
-	if !slices.ContainsFunc(strings.Split(text, ","), func(item string) bool { return !strings.ContainsAny(item, "()") }) {
+	if strings.ContainsAny(text, "()") {
 		return errors.New("use host:port or host(port)")
 	}
 	*a = address(text)

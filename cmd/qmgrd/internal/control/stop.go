@@ -187,7 +187,7 @@ func endmqm(e *cli.Env, p *cli.Parsed) error {
 	return nil
 }
 
-const endedLines = "IBM MQ queue manager '%s' ending.\nIBM MQ queue manager '%[1]s' ended.\nqueue manager %[1]s ended\n"
+const endedLines = "IBM MQ queue manager '%s' ending.\nIBM MQ queue manager '%[1]s' ended.\n"
 
 // immediateGrace is what an immediate stop may take before -tp ends the process.
 const immediateGrace = 3 * time.Second

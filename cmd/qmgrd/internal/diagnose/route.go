@@ -26,8 +26,7 @@ var Dspmqrte = &cli.Program{
 	Help: `Show the route of a message to a queue, or of a publication.
 
 It lists each queue manager, channel and queue with its NPMCLASS, and delivers no
-message. Reports return the way that the trace came, except with older releases:
-Each queue manager on the route needs a route back to this one.
+message. Reports return the way that the trace came.
 
 Options:
   -m QM       the queue manager at which the route begins

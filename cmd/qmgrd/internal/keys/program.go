@@ -45,7 +45,7 @@ Forms:
   -cert -setdefault   choose the default certificate: -label
   -cert -delete       remove a certificate and its key: -label; also for -certreq
 
-qmgrd help docs/reference/key-commands.md lists the further options.
+qmgrd help key-commands lists the further options.
 
 Exit codes:
   20  the command failed

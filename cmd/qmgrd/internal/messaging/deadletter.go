@@ -47,7 +47,7 @@ var Runmqdlq = &cli.Program{
 
 QUEUE defaults to INPUTQ of the rules, then to DEADQ of the queue manager, and then to
 SYSTEM.DEAD.LETTER.QUEUE. It waits for further messages unless the rules begin with WAIT(NO).
-qmgrd help docs/triggering-and-events.md describes the rules.
+qmgrd help triggering-and-events describes the rules.
 
 Examples:
   printf 'WAIT(NO)\nREASON(MQRC_Q_FULL) ACTION(RETRY)\n' | runmqdlq DLQ QM1`,

@@ -59,7 +59,7 @@ var Dmpmqmsg = &cli.Program{
 	Help: `Copy or move messages between queues and files.
 
 Descriptors and properties are kept. A message leaves its queue only after its copy is
-synced or committed. qmgrd help docs/dmpmqmsg.md has the details of the options.
+synced or committed. qmgrd help dmpmqmsg has the details of the options.
 
 Options:
   -m QM            the queue manager; a second -m names the one for output

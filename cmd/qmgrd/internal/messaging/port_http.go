@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
@@ -70,11 +69,7 @@ func (p *httpPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
 
 func (p *httpPort) Request(r api.Request, body []byte, to api.Receiver) (replies int, kept string, err error) {
 	p.queue = r.Queue
-	replies, kept, err = p.client.Request(p.e.Ctx, r, body, to)
-	if failure, ok := errors.AsType[*api.Failure](err); ok && failure.Status == http.StatusNotFound && cli.ReasonOf(err) == 0 {
-		err = cli.Reword("the release that runs has no request command; restart the queue manager, or use --connect", err)
-	}
-	return replies, kept, err
+	return p.client.Request(p.e.Ctx, r, body, to)
 }
 
 func (p *httpPort) Close(result error) error { return withOtherCase(p.e, p.client, p.queue, result) }

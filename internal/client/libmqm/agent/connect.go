@@ -35,7 +35,7 @@ const (
 // bindVariable makes MQCNO_HANDLE_SHARE_NONE the default, as in IBM MQ.
 const bindVariable = "QMGRD_MQI_BIND_THREADS"
 
-// localCCSIDVariable replaces the queue manager's CCSID for local programs that rely on release 0.4.0, where it was always 1208.
+// localCCSIDVariable replaces the queue manager's CCSID for local programs that expect another, such as 1208.
 const localCCSIDVariable = "QMGRD_MQI_LOCAL_CCSID"
 
 // origin is what a second MQCONN must repeat to get the handle of the first.

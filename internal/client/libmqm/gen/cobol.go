@@ -32,7 +32,7 @@ func (m *model) copybooks() map[string]string {
 		for _, suffix := range []string{"V", "L"} {
 			c := &copybook{values: suffix == "V"}
 			c.structure(10, item, s)
-			if s.name == "MQTMC2" { // IBM's names overlay those of release 0.4.0, which programs may use too
+			if s.name == "MQTMC2" { // programs use both MQTMC2 and MQTMC as the prefix of its fields
 				c.values = false
 				c.item(10, "MQTMC", "REDEFINES MQTMC2", "")
 				c.fields(10, "MQTMC", s)

@@ -32,14 +32,14 @@ type Hop struct {
 	Forwarded bool     `json:"forwarded,omitempty"`
 	Error     string   `json:"error,omitempty"`
 	Notes     []string `json:"notes,omitempty"`    // how a cluster chose the destination
-	Class     string   `json:"npmclass,omitempty"` // of Queue; older releases do not report it
+	Class     string   `json:"npmclass,omitempty"` // of Queue
 
 	// Storage is Shared or Temporary if Class does not decide what a restart keeps. Sized says that the path was chosen for
-	// Trace.Size. Releases up to 0.7.0 set neither.
+	// Trace.Size; only 0.9.0 reads it.
 	Storage string `json:"storage,omitempty"`
 	Sized   bool   `json:"sized,omitempty"`
 
-	// These say where the message may go without the trace. Releases up to 0.7.0 set none.
+	// These say where the message may go without the trace.
 	Instances []string `json:"instances,omitempty"` // see Eligible
 	StreamQ   string   `json:"streamq,omitempty"`   // of Queue
 	Selective bool     `json:"selective,omitempty"` // a selector has excluded a copy
@@ -48,7 +48,7 @@ type Hop struct {
 
 	// Stalled describes the stopped and retrying channels of a transmission queue.
 	Stalled []string `json:"stalled,omitempty"`
-	// HasRoom tells qmgrd network that Queue can take its inquiry. Releases that cannot answer one never set it.
+	// HasRoom tells qmgrd network that Queue can take its inquiry.
 	HasRoom bool `json:"hasRoom,omitempty"`
 
 	// Topic is set if the message is published here, instead of being put on Queue.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
-	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 )
 
@@ -23,8 +22,7 @@ func TestOnlyAWhollyKnownRouteIsCalledSafe(t *testing.T) {
 		"high":      {hops: []route.Hop{first, last}, want: []string{"over channel A.B to queue Q on B: NPMCLASS(HIGH)", safe}},
 		"no report": {hops: []route.Hop{first}, want: []string{"no report from beyond A", partly}},
 		"refused":   {hops: []route.Hop{first, {QMgr: "B", Queue: "Q", Channel: "A.B", Error: "reason 2085"}}, want: []string{"ends on B", partly}},
-		"no class":  {hops: []route.Hop{first, {QMgr: "B", Queue: "Q", Channel: "A.B"}}, want: []string{"B is too old", partly}},
-		"no size":   {Question{Sized: true}, []route.Hop{first, last}, []string{"path by size", partly}},
+		"no class":  {hops: []route.Hop{first, {QMgr: "B", Queue: "Q", Channel: "A.B"}}, want: []string{"B does not report", partly}},
 		"temporary": {hops: []route.Hop{{QMgr: "A", Queue: "T", Class: "HIGH", Storage: route.Temporary}},
 			want: []string{"NPMCLASS(HIGH): temporary queue T on A"}},
 		"late report": {hops: []route.Hop{{QMgr: "A", Queue: "B", Class: "NORMAL"}, {QMgr: "B", Queue: "Q", Class: "HIGH"}},
@@ -34,11 +32,7 @@ func TestOnlyAWhollyKnownRouteIsCalledSafe(t *testing.T) {
 		"no selector": {hops: []route.Hop{{QMgr: "A", Topic: "t", Copies: copies}}, want: []string{safe}},
 		"parted": {hops: []route.Hop{{QMgr: "A", Queue: "B", Class: "HIGH", Parted: true}},
 			want: []string{"not known beyond A", partly}},
-		"older selector": {hops: []route.Hop{{QMgr: "A", Topic: "t", Copies: copies,
-			Notes: []string{"no copy for S: " + discard.SelectorMismatch.Text()}}},
-			want: []string{"a selector on A", partly}},
-		"older cluster": {hops: []route.Hop{{QMgr: "A", Queue: "Q", Class: "HIGH", Notes: []string{"Q on A (local): chosen",
-			"Q on B (channel TO.B): ruled out: lower queue CLWLRANK", "Q on C (channel TO.C): ruled out: not its turn by CLWLWGHT"}}},
+		"cluster": {hops: []route.Hop{{QMgr: "A", Queue: "Q", Class: "HIGH", Instances: []string{"A (local)", "C (channel TO.C)"}}},
 			want: []string{"on A (local), C (channel TO.C), and", partly}},
 	} {
 		var result explain.Result

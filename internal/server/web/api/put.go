@@ -82,7 +82,7 @@ func (c *Client) DeadLetter(ctx context.Context, appl, queue string, m *Message,
 // DeadLetterAction is a line of the dead-letter handler's report.
 type DeadLetterAction struct {
 	Text    string `json:"text"`
-	Outcome string `json:"outcome,omitempty"` // a dlq.Outcome. Release 0.8.0 sends none
+	Outcome string `json:"outcome,omitempty"` // a dlq.Outcome
 }
 
 // HandleDeadLetters runs the dead-letter handler, and reports what it does with each message.

@@ -59,7 +59,7 @@ func (s *Service) serveExplanation(w http.ResponseWriter, r *http.Request) error
 		if err != nil {
 			return err
 		}
-		routeview.Add(result, routeview.Question{Sized: length > 0, OtherUser: q.Get("user")}, trace)
+		routeview.Add(result, routeview.Question{OtherUser: q.Get("user")}, trace)
 	}
 	exchange.WriteJSON(w, http.StatusOK, result)
 	return nil

@@ -103,13 +103,13 @@ func TestMessagesAheadOfABlockedOneArriveInOneBatch(t *testing.T) {
 func TestBrokenLinkLosesOneBatchOfFastMessages(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		for _, c := range []struct {
-			attrs, unlimited string // the ends that have the qm.ini of an earlier release
+			attrs, unlimited string // the ends that have LimitFastBatches=NO
 			lost             int
 		}{{"", "", 50}, {"BATCHSZ(120)", "A", 50}, {"", "B", 50}, {"BATCHSZ(120)", "AB", 120}, {"", "AB", 200}} {
 			p, lost := newPairWith(t, testnet.Options{}, c.attrs), c.lost
 			for _, n := range []*testnet.Node{p.a, p.b} {
 				if strings.Contains(c.unlimited, n.Name) {
-					must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\n"), 0o600))
+					must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\nChannels:\n LimitFastBatches=NO\n"), 0o600))
 					n.Restart()
 				}
 			}

@@ -2,6 +2,7 @@ package channels_test
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/version"
 	"github.com/qmgrd/qmgrd/internal/wire"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -72,7 +74,7 @@ func TestMalformedTrafficEndsOnlyItsOwnInstance(t *testing.T) {
 		"client call":      {[]frame.Frame{{Type: wire.MQGET}}, "", wire.CodeInvalidData},
 	} {
 		frames := append([]frame.Frame{{Type: wire.Resync, Number: 1}, messageFrame(1, name)}, c.frames...)
-		if got := callAs(t, p.b, "QMGD0001SDR", frames, c.raw); got.Code != c.want {
+		if got := callAs(t, p.b, "QMGD0001SDRN", frames, c.raw); got.Code != c.want {
 			t.Errorf("%s: status %d %q, want %d", name, got.Code, got.Data, c.want)
 		}
 	}
@@ -82,6 +84,23 @@ func TestMalformedTrafficEndsOnlyItsOwnInstance(t *testing.T) {
 	deadLetter(t, p.b, mqi.MQRC_FORMAT_ERROR)
 	p.transfer("after")
 	p.a.WaitFor(chstatus, " MSGS(3)")
+}
+
+func TestPartnersExchangeTheirRelease(t *testing.T) {
+	p := newPair(t, "")
+	p.transfer("first")
+	for _, n := range []*testnet.Node{p.a, p.b} {
+		n.WaitFor(chstatus, "RPRODUCT(QMGD)", fmt.Sprintf("RVERSION(%08d)", version.Number(version.Version)))
+	}
+}
+
+func TestPartnerWith040IsRefused(t *testing.T) {
+	t.Parallel()
+	b := testnet.Start(t, "B", testnet.Options{})
+	b.MQSC("DEFINE CHANNEL(A.B) CHLTYPE(RCVR)\nDEFINE QLOCAL(Q)")
+	callAs(t, b, "QMGD0001SDR", []frame.Frame{{Type: wire.Resync, Number: 1}, messageFrame(1, "old")}, "")
+	b.WaitLog("0.4.0 or earlier", version.UpgradeStep)
+	holds(t, b, "Q")
 }
 
 func TestForeignPartnersNeedPermission(t *testing.T) {
