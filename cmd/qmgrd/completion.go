@@ -48,8 +48,8 @@ func addCompletion(c *cobra.Command) {
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	for _, flag := range []string{"queue", "reply-to"} {
-		_ = c.RegisterFlagCompletionFunc(flag, queues) // most commands have neither
+	for _, flag := range []string{"queue", "reply-to", "to"} {
+		_ = c.RegisterFlagCompletionFunc(flag, queues) // most commands have none
 	}
 }
 

@@ -145,7 +145,7 @@ var admittedUsers = map[string][]string{
 		"GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data|/qmgrd/retained",
 		"POST /qmgrd/messages/search|/qmgrd/messages/count|/qmgrd/messages/download",
 		"POST /qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/message/retry",
-		"POST /qmgrd/put|/qmgrd/get|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe"},
+		"POST /qmgrd/put|/qmgrd/get|/qmgrd/select|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe"},
 }
 
 // requestsOf returns the method and a path for each route of a row, in each version of the REST API.

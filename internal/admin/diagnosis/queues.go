@@ -65,7 +65,9 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	add(backouts != nil, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
 	add(q.Depth >= q.Max, true, full, depthAndWhy)
 	add(percent >= nearlyFullPercent, q.Bytes+averageSize > q.MaxBytes, sizeLimit, func() string { return fmt.Sprintf("%d%% of MAXFSIZE; %s", percent, why()) })
-	add(dead, false, deadLetters, func() string { return howManyDead(m, q) + "; " + whyDead(o.Queue, q.Def, admin) })
+	add(dead, false, deadLetters, func() string {
+		return howManyDead(m, q) + "; " + whyDead(o.Queue, q.Def, admin) + "; qmgrd messages counts and retries them"
+	})
 	add(q.Depth < q.Max && isNearlyFull(q), false, nearlyFull, depthAndWhy)
 	add(q.Def.Get("GET") == "DISABLED", true, getDisabled, depthAndWhy)
 	inTransit := intraGroup || q.Name == qmgr.PublicationQueue

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/user"
-	"path/filepath"
 	"sort"
 	"strconv"
 	"strings"
@@ -33,8 +32,7 @@ func OpenErrorLog(dir, qmgr, version string, max int64, now func() time.Time) (*
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err
 	}
-	f, err := OpenRotating(max, filepath.Join(dir, "AMQERR01.LOG"), filepath.Join(dir, "AMQERR02.LOG"),
-		filepath.Join(dir, "AMQERR03.LOG"))
+	f, err := OpenRotating(max, errorLogFiles(dir)...)
 	if err != nil {
 		return nil, err
 	}

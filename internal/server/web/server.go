@@ -258,6 +258,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))
 	handle("GET "+api.ChangesPath, s.getChanges)
+	handle("GET "+api.LogEntriesPath, s.getLogEntries)
 	handle("POST "+api.TracePath, exchange.RequireCSRFHeader(s.postTrace))
 	handle("GET "+api.SecurityPath, s.getSecurity)
 	handle("GET "+api.UsersPath, s.storedUsers(s.getUsers))

@@ -7,9 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +35,7 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 				return fmt.Errorf("--limit %d: use 1 to %d", q.Limit, changelog.MaxEntries)
 			}
 			q.Object = cmp.Or(args[1:]...)
-			if q.Since, err = parseSince(since); err != nil {
+			if q.Since, err = cli.ParseTime("since", since); err != nil {
 				return err
 			}
 			page, err := readChanges(e, dir, args[0], q)
@@ -47,28 +44,10 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 			}
 			return printChanges(e, page, asJSON, qmdir.IsReplicated(paths.Dir(paths.Locate(dir, args[0]), args[0])))
 		}}
-	c.Flags().StringVar(&since, "since", "", "only changes since this `time`: 90m, 1h, 7d, 2026-01-31 or '2026-01-31 14:00:00'")
+	c.Flags().StringVar(&since, "since", "", "only changes since this `time`: "+cli.TimeForms)
 	c.Flags().IntVar(&q.Limit, "limit", 1000, "show the newest `N` changes")
 	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each change")
 	return c
-}
-
-func parseSince(text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
-		return time.Now().AddDate(0, 0, -int(days)), nil
-	}
-	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
-		return time.Now().Add(-age), nil
-	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("--since %s: use an age such as 1h or 7d, or a time such as '2026-01-31 14:00:00'", text)
 }
 
 // readChanges reads the files. An administrator who may not open them, or is on another machine, asks the queue manager.

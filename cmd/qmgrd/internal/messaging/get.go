@@ -31,11 +31,19 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if err := errors.Join(f.check(c), r.check()); err != nil {
 				return err
 			}
+			filter, err := filterOf(c)
+			if err != nil {
+				return err
+			}
+			if filter.ReadsData() && r.on() {
+				return errors.New("--text, --reason and --destination cannot be combined with --connect, because MQGET does not select by them; " +
+					"use a context (qmgrd help docs/remote.md)")
+			}
 			p, err := r.open(e, c, args[0])
 			if err != nil {
 				return err
 			}
-			request := api.GetRequest{Queue: args[1], Browse: browse, CorrelID: f.correlID, Count: f.count,
+			request := api.GetRequest{Queue: args[1], Browse: browse, Filter: filter, Count: f.count,
 				Properties: f.separatesProperties(&r), WaitMillis: int64(f.wait * 1000)}
 			n, err := take(e, p, request, f.layout(e))
 			if err != nil {
@@ -52,7 +60,7 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			}
 			return nil
 		}}
-	c.Flags().StringVar(&f.correlID, "correlid", "", "only messages with this correlation identifier, `hex`")
+	addFilterFlags(c)
 	c.Flags().IntVar(&f.count, "count", 0, "stop after `N` messages (default: all available)")
 	c.Flags().Float64Var(&f.wait, "wait", 0, "wait this many `seconds` for a message")
 	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one message per line")

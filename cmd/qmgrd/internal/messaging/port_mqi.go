@@ -27,7 +27,8 @@ func (p *mqiPort) Close(result error) error { return closeRemote(p.ctx, p.conn, 
 
 func (p *mqiPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
 	t := &mqiTaker{conn: p.conn, to: to, count: r.Count, options: mq.GetOptions{Wait: time.Duration(r.WaitMillis) * time.Millisecond,
-		Syncpoint: !r.Browse, Properties: r.Properties, Convert: r.Sample, CorrelID: idOf(r.CorrelID)}}
+		Syncpoint: !r.Browse, Properties: r.Properties, Convert: r.Sample,
+		MsgID: idOf(r.Filter.MsgID), CorrelID: idOf(r.Filter.CorrelID)}}
 	if r.WaitMillis == api.Forever {
 		t.options.Wait = mq.Forever
 	}
@@ -49,9 +50,9 @@ func (p *mqiPort) openForInput(r api.GetRequest) (*mq.Queue, error) {
 		}
 		return &sub.Queue, nil
 	case r.Browse:
-		return p.conn.Open(p.ctx, r.Queue, mq.BrowseMode)
+		return p.conn.OpenWith(p.ctx, r.Queue, mq.BrowseMode, mq.OpenOptions{Selector: r.Filter.Selector})
 	}
-	return p.conn.Open(p.ctx, r.Queue, mq.Input)
+	return p.conn.OpenWith(p.ctx, r.Queue, mq.Input, mq.OpenOptions{Selector: r.Filter.Selector})
 }
 
 // Request gives each request its own dynamic queue, so that a second reply cannot answer the next request.

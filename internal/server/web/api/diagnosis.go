@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/url"
@@ -11,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -37,6 +40,23 @@ func (c *Client) Top(ctx context.Context, last *Top) (*Top, error) {
 func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page, error) {
 	query := url.Values{"object": {q.Object}, "limit": {fmt.Sprint(q.Limit)}, "since": {fmt.Sprint(max(q.Since.UnixMilli(), 0))}}
 	return fetch[changelog.Page](ctx, c, get(ChangesPath, query))
+}
+
+// ErrorLog does what the reader's Read would do on the queue manager's machine.
+func (c *Client) ErrorLog(ctx context.Context, r *obs.ErrorLogReader) error {
+	lines, err := c.openLines(ctx, get(LogEntriesPath, url.Values{"since": {fmt.Sprint(max(r.Since.UnixMilli(), 0))}, "follow": {yesNo(r.Follow)}}))
+	if err != nil {
+		return orOlderRelease(err, unknownPath)
+	}
+	lines.Idle = r.Flush
+	err = lines.Each(func(line []byte) error {
+		var e obs.ErrorLogEntry
+		if err := json.Unmarshal(line, &e); err != nil {
+			return err
+		}
+		return r.Visit(e)
+	})
+	return cmp.Or(err, r.Flush())
 }
 
 // Trace returns a line for each trace.Event from now on. filter is in the form of trace.ParseFilter.

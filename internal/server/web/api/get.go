@@ -41,11 +41,11 @@ type GetRequest struct {
 	Queue, Appl  string
 	Subscription *Subscription // in place of Queue
 	Browse       bool
-	Properties   bool   // in Message.Properties, instead of an MQRFH2. Over HTTP, those of a publication always are
-	Sample       bool   // get as IBM's amqsget does, which converts text
-	CorrelID     string // hexadecimal
-	Count        int    // 0 for all
-	WaitMillis   int64  // for each message
+	Properties   bool // in Message.Properties, instead of an MQRFH2. Over HTTP, those of a publication always are
+	Sample       bool // get as IBM's amqsget does, which converts text
+	Filter       Filter
+	Count        int   // 0 for all
+	WaitMillis   int64 // for each message
 }
 
 // Subscription is created, or resumed if it is durable.
@@ -63,7 +63,11 @@ type Taken struct {
 // Get gets or browses messages, or receives publications.
 func (c *Client) Get(ctx context.Context, r GetRequest, to Receiver) (Taken, error) {
 	path, query := GetPath, url.Values{"queue": {r.Queue}, "browse": {yesNo(r.Browse)}, "properties": {yesNo(r.Properties)},
-		"correlationId": {r.CorrelID}}
+		"messageId": {r.Filter.MsgID}, "correlationId": {r.Filter.CorrelID}}
+	if r.Filter.Selector != "" || r.Filter.ReadsData() { // on its own path, so that no release can ignore it
+		filter, _ := json.Marshal(r.Filter) // its types cannot fail
+		path, query["filter"] = SelectPath, []string{string(filter)}
+	}
 	if s := r.Subscription; s != nil {
 		path, query = SubscribePath, url.Values{"topic": {s.Topic}, "name": {s.Name}, "selector": {s.Selector}, "durable": {yesNo(s.Durable)}}
 	}
@@ -78,7 +82,7 @@ func (c *Client) Get(ctx context.Context, r GetRequest, to Receiver) (Taken, err
 		query.Set("count", strconv.Itoa(r.Count))
 	}
 	taken, _, err := c.receive(ctx, post(path, query, nil), !r.Browse, to)
-	return taken, err
+	return taken, orOlderRelease(err, unknownPath)
 }
 
 // followedBy appends a pipe to the start of a body, which may be nil. Closing the result closes the pipe, so its writer never blocks.

@@ -5,20 +5,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 )
 
 // logWindow is the most bytes that one page reads.
 const logWindow = 1 << 20
-
-var logSeparator = "\n" + strings.Repeat("-", 79) + "\n"
-
-// LogEntry is an entry of AMQERR01.LOG.
-type LogEntry struct {
-	Time        string `json:"time"`
-	ID          string `json:"id"`
-	Text        string `json:"text"`
-	Explanation string `json:"explanation"`
-}
 
 // LogQuery selects a page of the error log.
 type LogQuery struct {
@@ -30,8 +22,8 @@ type LogQuery struct {
 
 // LogPage lists entries, newest first. It can be short without being the last page.
 type LogPage struct {
-	Entries []LogEntry `json:"entries"`
-	Next    int64      `json:"next"` // 0 on the last page
+	Entries []obs.ErrorLogEntry `json:"entries"`
+	Next    int64               `json:"next"` // 0 on the last page
 }
 
 // ReadLog reads a page of an error log.
@@ -58,32 +50,18 @@ func ReadLog(name string, q LogQuery) (LogPage, error) {
 
 // parseLog reads the part of a log that begins at the file offset start.
 func parseLog(window string, start int64, q LogQuery) LogPage {
-	page := LogPage{Entries: []LogEntry{}, Next: start + int64(len(window))}
+	page := LogPage{Entries: []obs.ErrorLogEntry{}, Next: start + int64(len(window))}
 	match := strings.ToLower(q.Match)
-	for i, text := range slices.Backward(strings.SplitAfter(window, logSeparator)) {
+	for i, text := range slices.Backward(strings.SplitAfter(window, obs.ErrorLogSeparator)) {
 		// The next page gets an entry that the window cuts, unless no window can hold it.
 		if cut := i == 0 && start > 0 && len(text) < len(window); cut || len(page.Entries) == q.Limit {
 			break
 		}
 		page.Next -= int64(len(text))
-		e, ok := parseLogEntry(text)
+		e, ok := obs.ParseErrorLogEntry(text)
 		if ok && !(q.Problems && strings.HasSuffix(e.ID, "I")) && strings.Contains(strings.ToLower(e.ID+" "+e.Text), match) {
 			page.Entries = append(page.Entries, e)
 		}
 	}
 	return page
-}
-
-func parseLogEntry(text string) (e LogEntry, ok bool) {
-	text, complete := strings.CutSuffix(text, logSeparator)
-	heading, text, _ := strings.Cut(text, "\n\n")
-	_, stamp, dated := strings.Cut(heading, " Time(")
-	e.Time, _, _ = strings.Cut(stamp, ")")
-	text, e.Explanation, _ = strings.Cut(text, "\n\n")
-	if strings.Join(strings.Fields(e.Explanation), " ") == "EXPLANATION: ACTION:" { // the sections are there even if empty
-		e.Explanation = ""
-	}
-	e.ID, text, _ = strings.Cut(text, ": ")
-	e.Text = strings.TrimPrefix(text, e.ID+": ")
-	return e, complete && dated
 }

@@ -47,7 +47,7 @@ func TestLogPagesHoldEachEntryOnce(t *testing.T) {
 }
 
 func FuzzParseLog(f *testing.F) {
-	f.Add("cut" + logSeparator + " Time(now)\n\nAMQ1: text" + logSeparator)
+	f.Add("cut" + obs.ErrorLogSeparator + " Time(now)\n\nAMQ1: text" + obs.ErrorLogSeparator)
 	f.Fuzz(func(t *testing.T, window string) {
 		if next := parseLog(window, 1, LogQuery{Limit: 2}).Next; next < 1 || window != "" && next > int64(len(window)) {
 			t.Fatalf("the cursor %d does not move back within the window", next)

@@ -35,7 +35,8 @@ type Message struct {
 	Body        string   `json:"body"`
 	Truncated   bool     `json:"truncated"`
 
-	Format string `json:"-"` // of the MQMD
+	Format string   `json:"-"` // of the MQMD
+	DLH    *mqi.DLH `json:"-"` // nil unless the data begins with one
 
 	data []byte // what follows the headers
 }
@@ -162,7 +163,7 @@ func (d *decoder) readDLH() error {
 	}
 	reason := constant(h.Reason, "MQRC", "MQFB", "MQRCCF")
 	if len(d.Headers) == 1 {
-		d.Reason = reason
+		d.Reason, d.DLH = reason, &h
 	}
 	d.Destination = cmp.Or(d.Destination, destination(h.DestQName, h.DestQMgrName))
 	d.add("Dead-letter header (MQDLH)", Field{"Reason", reason}, Field{"DestQName", h.DestQName}, Field{"DestQMgrName", h.DestQMgrName},

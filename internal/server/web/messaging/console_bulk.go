@@ -1,52 +1,41 @@
 package messaging
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"net/http"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
 const (
-	maxChosen        = 1000 // messages named in a request
-	maxSearchText    = 1024 // bytes
+	maxChosen        = 1000   // messages named in a request
+	maxGroups        = 10_000 // of dead letters in a count
 	progressInterval = 250 * time.Millisecond
 	maxSelection     = 8 << 20 // bytes of a request, which has room for a mark with maxSpans
 )
 
-// bulkRequest selects messages: those listed or, with All, every one that contains Text.
+// bulkRequest selects messages: those listed or, with All, every one that matches the filter.
 type bulkRequest struct {
 	Messages []struct{ ID, Token string }
 	All      bool
-	Text     string
-	Limit    *int   // the most messages that All selects
-	Before   string // a mark, to whose messages All keeps
-	To       string // the destination of a move
+	api.Filter
+	Limit       *int   // the most messages that All selects
+	Before      string // a mark, to whose messages All keeps
+	To          string // the destination of a move
+	DeadLetters bool   // a count groups them
 
-	mark *mark // Before, parsed
-}
-
-// progress is a line of the reply. The last one has the totals, in which each selected message is done, failed, held, gone or untried.
-type progress struct {
-	Examined int    `json:"examined"`
-	Done     int    `json:"done"`
-	Failed   int    `json:"failed"`
-	Problem  string `json:"problem,omitempty"` // why the last of them failed
-	Held     int    `json:"held"`              // an application had got them in a unit of work, or locked them
-	Gone     int    `json:"gone"`              // they had left the queue
-	Untried  int    `json:"untried"`           // the action had ended at a failure or a limit
-	Mark     string `json:"mark,omitempty"`    // the messages that a count has found
+	mark   *mark // Before, parsed
+	filter filter
 }
 
 // bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
@@ -54,11 +43,12 @@ type progress struct {
 type bulk struct {
 	*messageCursor
 	bulkRequest
-	progress
+	api.Totals
 	s        *Service
-	matches  mark // of a count
-	toXmitQ  bool // the destination of a move is a transmission queue, which needs an MQXQH
-	toRemote bool // it is on another queue manager, so the put adds an MQXQH
+	matches  mark                        // of a count
+	groups   map[api.DeadLetterCount]int // likewise; the keys have no Count
+	toXmitQ  bool                        // the destination of a move is a transmission queue, which needs an MQXQH
+	toRemote bool                        // it is on another queue manager, so the put adds an MQXQH
 	out      *exchange.Lines
 	reported time.Time
 }
@@ -96,25 +86,26 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 	if err != nil {
 		return req, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.DisallowUnknownFields() // a misspelled text would select every message
-	switch err = decoder.Decode(&req); {
+	if err = decodeSelection(body, &req); err != nil {
+		return req, err
+	}
+	switch req.filter, err = newFilter(req.Filter); {
 	case err != nil:
-		err = exchange.Refuse("MQWB9103E", "the selection cannot be read: %v", err)
 	case r.URL.Query().Has("messageId"), r.URL.Query().Has("correlationId"), r.URL.Query().Has("wait"):
 		err = exchange.Refuse("MQWB9104E", "select messages in the body, not with messageId, correlationId or wait")
-	case req.All == (len(req.Messages) > 0), req.Text != "" && !req.All:
-		err = exchange.Refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally "text"`)
+	case req.All == (len(req.Messages) > 0), req.Filter != api.Filter{} && !req.All:
+		err = exchange.Refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally a filter`)
 	case (req.Limit != nil || req.Before != "") && !req.All, req.Limit != nil && *req.Limit < 0:
 		err = exchange.Refuse("MQWB9104E", `"limit" and "before" need "all", and "limit" must not be negative`)
-	case len(req.Messages) > maxChosen || len(req.Text) > maxSearchText:
-		err = exchange.Refuse("MQWB9104E", "the limits are %d messages and %d bytes of text", maxChosen, maxSearchText)
+	case len(req.Messages) > maxChosen:
+		err = exchange.Refuse("MQWB9104E", "the limit is %d messages", maxChosen)
+	case req.DeadLetters && action != "count":
+		err = exchange.Refuse("MQWB9104E", `only a count takes "deadLetters"`)
 	case (action == "move") != (req.To != ""):
 		err = exchange.Refuse("MQWB9104E", `a move, and only a move, names its destination with "to"`)
 	case req.Before != "":
 		req.mark, err = s.parseMark(req.Before)
 	}
-	req.Text = strings.ToLower(req.Text)
 	return req, err
 }
 
@@ -159,7 +150,13 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	}
 	defer x.close()
 	req, err := s.readBulkRequest(r, name)
-	b := &bulk{messageCursor: x, bulkRequest: req, s: s}
+	b := &bulk{messageCursor: x, bulkRequest: req, s: s, groups: map[api.DeadLetterCount]int{}}
+	if err == nil && req.Selector != "" {
+		err = x.open(r.Context(), req.Selector, action.options)
+	}
+	if req.DeadLetters {
+		action.size = mqi.MQDLH_LENGTH_1
+	}
 	if err == nil && req.To != "" {
 		err = b.checkDestination(r.Context(), r.URL.Query().Get("queue"))
 	}
@@ -179,17 +176,21 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		x.end(r.Context())
 	}
 	if name == "count" && err == nil {
-		b.Mark = s.formatMark(b.matches.complete())
+		b.Mark, b.Totals.DeadLetters = s.formatMark(b.matches.complete()), largestFirst(b.groups)
 	}
 	if name == "delete" {
-		s.opt.Changes.Discarded(exchange.ActorOf(r), "QLOCAL", r.URL.Query().Get("queue"), b.Done)
+		actor := exchange.ActorOf(r)
+		if r.URL.Query().Get("appl") == api.ApplRepair {
+			actor.Origin = api.ApplRepair
+		}
+		s.opt.Changes.Discarded(actor, "QLOCAL", x.resolved, b.Done)
 	}
 	if action.options == removing && exchange.Audited(r) {
 		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf(
 			"%s of messages on %q, destination %q: %d done, %d failed, %d held, %d gone, %d untried",
 			name, exchange.Clip(r.URL.Query().Get("queue")), exchange.Clip(req.To), b.Done, b.Failed, b.Held, b.Gone, b.Untried)
 	}
-	_ = b.out.Encode(b.progress) // fails only if the browser has gone
+	_ = b.out.Encode(b.Totals) // fails only if the browser has gone
 	return b.out.End(b.Done, err)
 }
 
@@ -201,14 +202,13 @@ func (b *bulk) eachCounted(ctx context.Context, action bulkAction) (err error) {
 			return err
 		}
 	}
-	if b.Text != "" {
-		action.size = decodedBytes
-	}
+	action.size = max(action.size, b.filter.size())
 	unvisited := b.mark.count
 	for token := range b.mark.tokens(b.queue) {
 		if !b.reachedLimit(action) { // it can be 0
 			unvisited--
 			b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
+			b.filter.narrow(&b.md, &b.gmo)
 			err = b.visit(ctx, action)
 		}
 		if err != nil || b.reachedLimit(action) {
@@ -239,16 +239,18 @@ func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
 	return nil
 }
 
-// visit browses the selected message, and applies the action if the text matches. It returns an error if the action must stop.
+// visit browses the selected message, and applies the action if the filter accepts it. It returns an error if the action must stop.
 func (b *bulk) visit(ctx context.Context, action bulkAction) error {
 	m, err := b.next(ctx, action.size)
 	switch {
 	case exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
-		b.missed(b.gmo.MsgToken)
+		if !b.filter.hides() {
+			b.missed(b.gmo.MsgToken)
+		}
 		err = nil
 	case err != nil:
 		b.Failed, b.Problem = b.Failed+1, err.Error()
-	case b.Text == "" || m.Contains(b.Text):
+	case b.filter.accepts(m):
 		err = b.attempt(ctx, action, m)
 	}
 	return cmp.Or(err, b.advance(ctx))
@@ -298,7 +300,7 @@ func (b *bulk) advance(ctx context.Context) error {
 	b.Examined++
 	if now := b.s.opt.Clock.Now(); now.Sub(b.reported) >= progressInterval {
 		b.reported = now
-		return cmp.Or(ctx.Err(), b.out.Encode(b.progress), b.out.Flush())
+		return cmp.Or(ctx.Err(), b.out.Encode(b.Totals), b.out.Flush())
 	}
 	return ctx.Err()
 }
@@ -314,7 +316,27 @@ func (b *bulk) list(_ context.Context, m console.Message) error {
 	return b.out.Encode(map[string]console.Message{"message": m.Preview()})
 }
 
-func (b *bulk) count(context.Context, console.Message) error { return b.matches.add(b.token) }
+func (b *bulk) count(_ context.Context, m console.Message) error {
+	if b.bulkRequest.DeadLetters && m.DLH != nil {
+		group := api.DeadLetterCount{Reason: m.DLH.Reason, Queue: m.DLH.DestQName, QMgr: m.DLH.DestQMgrName}
+		if len(b.groups) >= maxGroups && b.groups[group] == 0 {
+			group = api.DeadLetterCount{Queue: "(others)"}
+		}
+		b.groups[group]++
+	}
+	return b.matches.add(b.token)
+}
+
+func largestFirst(groups map[api.DeadLetterCount]int) (list []api.DeadLetterCount) {
+	for group, count := range groups {
+		group.Count = count
+		list = append(list, group)
+	}
+	slices.SortFunc(list, func(a, b api.DeadLetterCount) int {
+		return cmp.Or(b.Count-a.Count, cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.QMgr, b.QMgr))
+	})
+	return list
+}
 
 func (b *bulk) download(ctx context.Context, _ console.Message) error {
 	md, gmo := b.underCursor(mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR)

@@ -45,11 +45,17 @@ func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*
 		return nil, err
 	}
 	queue := r.URL.Query().Get("queue")
-	if s.opt.Manager.IsModel(queue) { // opening it would create a queue
-		return nil, mqi.E("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
-	}
-	x, err := s.openQueue(r, queue, applConsole, options)
+	x, err := s.newSession(r, cmp.Or(exchange.Clip(r.URL.Query().Get("appl")), applConsole))
 	if err != nil {
+		return nil, err
+	}
+	if x.queue = queue; s.opt.Manager.IsModel(queue) { // opening it would create a queue
+		err = mqi.E("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
+	} else {
+		err = x.open(r.Context(), "", options)
+	}
+	if err != nil {
+		x.close()
 		return nil, err
 	}
 	o := s.opt.Manager.Lookup(qmgr.ClassQueue, x.resolved)

@@ -59,6 +59,7 @@ func (s *Service) Routes(handle func(pattern string, h exchange.Handler)) {
 	handle("POST "+api.ExplainPath, exchange.RequireCSRFHeader(s.serveExplanation))
 	handle("POST "+api.PutPath, exchange.RequireCSRFHeader(s.postPut))
 	handle("POST "+api.GetPath, exchange.RequireCSRFHeader(s.postGet))
+	handle("POST "+api.SelectPath, exchange.RequireCSRFHeader(s.postGet))
 	handle("POST "+api.RequestPath, exchange.RequireCSRFHeader(s.postRequest))
 	handle("POST "+api.DeadLettersPath, exchange.RequireCSRFHeader(s.postDeadLetters))
 	handle("POST "+api.UndeliverablePath, exchange.RequireCSRFHeader(s.postUndeliverable))

@@ -48,24 +48,33 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 		return nil, err
 	}
 	x.queue, x.target = queue, target
-	c := x.c
-	od := mqi.DefaultOD()
-	od.Version, od.ObjectName, od.ObjectQMgrName = 3, queue, target
-	if selector := correlationSelector(r); selector != "" && options&mqi.MQOO_BROWSE != 0 {
-		od.Version, od.SelectionString = 4, selector
+	selector := ""
+	if options&mqi.MQOO_BROWSE != 0 {
+		selector = correlationSelector(r)
 	}
 	if options&mqi.MQOO_OUTPUT != 0 && s.opt.Manager.IsModel(queue) {
 		// Opening it would make a dynamic queue that ends with this request, and the messages with it.
-		c.Break()
-		return nil, mqi.Wrap("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
+		err = mqi.Wrap("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
+	} else {
+		err = x.open(r.Context(), selector, options)
 	}
-	x.h, err = c.Open(r.Context(), &od, options|mqi.MQOO_FAIL_IF_QUIESCING)
 	if err != nil {
-		c.Break()
+		x.close()
 		return nil, err
 	}
-	x.opened, x.resolved = od.ObjectName, od.ResolvedQName
 	return x, nil
+}
+
+// open makes the session use a new handle of its queue.
+func (x *session) open(ctx context.Context, selector string, options int32) (err error) {
+	od := mqi.DefaultOD()
+	od.Version, od.ObjectName, od.ObjectQMgrName = 3, x.queue, x.target
+	if selector != "" {
+		od.Version, od.SelectionString = 4, selector
+	}
+	x.h, err = x.c.Open(ctx, &od, options|mqi.MQOO_FAIL_IF_QUIESCING)
+	x.opened, x.resolved = od.ObjectName, od.ResolvedQName
+	return err
 }
 
 // end ends the connection in order (MQDISC), when everything in its unit of work is committed.

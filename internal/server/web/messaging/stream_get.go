@@ -32,14 +32,24 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	open := int32(mqi.MQOO_INPUT_SHARED)
+	if g.filter, err = parseFilter(q.Get("filter")); err != nil {
+		return err
+	}
+	g.filter.narrow(&g.md, &g.gmo)
 	if g.browse {
 		open = mqi.MQOO_BROWSE
+	} else if g.filter.ReadsData() {
+		open |= mqi.MQOO_BROWSE
 	}
-	g.x, err = s.openQueue(r, q.Get("queue"), applName(q), open)
+	g.x, err = s.newSession(r, applName(q))
 	if err != nil {
 		return err
 	}
 	defer g.x.close()
+	g.x.queue = q.Get("queue")
+	if err := g.x.open(r.Context(), g.filter.Selector, open); err != nil {
+		return err
+	}
 	g.out, err = exchange.NewLines(w)
 	if err != nil {
 		return err
@@ -103,6 +113,7 @@ type getter struct {
 	r      *http.Request
 	md     mqi.MD
 	gmo    mqi.GMO
+	filter filter
 	browse bool
 	wait   time.Duration
 	props  bool // show properties beside the body
@@ -236,6 +247,9 @@ func (g *getter) stopped(err error) error {
 }
 
 func (g *getter) try(wait time.Duration) ([]byte, *mqi.MD, error) {
+	if g.filter.ReadsData() {
+		return g.search(wait)
+	}
 	md, gmo := g.md, g.gmo
 	gmo.Options &^= mqi.MQGMO_WAIT | mqi.MQGMO_NO_WAIT
 	gmo.WaitInterval = int32(wait / time.Millisecond)

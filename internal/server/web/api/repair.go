@@ -1,0 +1,95 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/url"
+)
+
+// Filter selects the messages that match all of its members that are set.
+type Filter struct {
+	MsgID    string `json:"messageId,omitempty"`     // hexadecimal
+	CorrelID string `json:"correlationId,omitempty"` // likewise
+	Selector string `json:"selector,omitempty"`
+
+	Text        string `json:"text,omitempty"`        // in any case
+	Reason      int32  `json:"reason,omitempty"`      // of a dead letter
+	Destination string `json:"destination,omitempty"` // of a dead letter: QUEUE or QUEUE@QMGR. QUEUE may end in *
+}
+
+// ReadsData reports whether the filter looks into messages, which MQGET cannot do.
+func (f Filter) ReadsData() bool { return f.Text != "" || f.Reason != 0 || f.Destination != "" }
+
+// Totals is the progress of an action on messages. In the last one, each selected message is done, failed, held, gone or untried.
+type Totals struct {
+	Examined int    `json:"examined"`
+	Done     int    `json:"done"`
+	Failed   int    `json:"failed"`
+	Problem  string `json:"problem,omitempty"` // why the last of them failed
+	Held     int    `json:"held"`              // an application had got them in a unit of work, or locked them
+	Gone     int    `json:"gone"`              // they had left the queue
+	Untried  int    `json:"untried"`           // the action had ended at a failure or a limit
+
+	Mark        string            `json:"mark,omitempty"`        // the messages that a count has found
+	DeadLetters []DeadLetterCount `json:"deadLetters,omitempty"` // among those, the largest group first
+}
+
+// DeadLetterCount is the number of dead letters with one reason and destination.
+type DeadLetterCount struct {
+	Reason int32  `json:"reason"`
+	Queue  string `json:"queue"`
+	QMgr   string `json:"qmgr"`
+	Count  int    `json:"count"`
+}
+
+// ApplRepair is the application name of qmgrd messages.
+const ApplRepair = "qmgrd messages"
+
+// CountMessages counts and marks the messages that match a filter.
+func (c *Client) CountMessages(ctx context.Context, queue string, f Filter) (Totals, error) {
+	totals, err := c.selectMessages(ctx, "count", queue, struct {
+		All         bool `json:"all"`
+		DeadLetters bool `json:"deadLetters"`
+		Filter
+	}{true, true, f})
+	if err != nil {
+		return Totals{}, orOlderRelease(err, "MQWB9103E") // for an unknown member
+	}
+	return *totals, nil
+}
+
+// Repair is an action on the messages that CountMessages has marked.
+type Repair struct {
+	Action      string // move, retry or delete
+	Queue, Mark string
+	To          string // the destination of a move
+	DryRun      bool   // only opens the queues
+}
+
+// Repair runs an action. With an error, the totals are the last that the queue manager has reported, or nil if it did not begin.
+func (c *Client) Repair(ctx context.Context, r Repair) (*Totals, error) {
+	selection := map[string]any{"all": true, "before": r.Mark, "to": r.To}
+	if r.DryRun {
+		selection["limit"] = 0
+	}
+	return c.selectMessages(ctx, r.Action, r.Queue, selection)
+}
+
+func (c *Client) selectMessages(ctx context.Context, action, queue string, selection any) (*Totals, error) {
+	body, err := json.Marshal(selection)
+	if err != nil {
+		return nil, err
+	}
+	r := post(MessagesPath+"/"+action, url.Values{"queue": {queue}, "appl": {ApplRepair}}, bytes.NewReader(body))
+	r.ContentType = "application/json"
+	if action == "count" {
+		r = readOnly(r)
+	}
+	lines, err := c.openLines(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	last := new(Totals)
+	return last, lines.Each(func(line []byte) error { return json.Unmarshal(line, last) })
+}
