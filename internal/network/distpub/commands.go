@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -64,9 +65,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	}
 	_, neighbor := e.view.Load().Neighbors[name]
 	if awaited {
-		next := e.recovery.Recovery
-		next.Dismissed = append(slices.Clip(next.Dismissed), name)
-		if err := e.storeRecovery(ctx, next); err != nil {
+		if err := e.stepRecovery(ctx, recovery.Dismissed{Name: name}); err != nil {
 			return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
 		}
 	}
@@ -78,11 +77,11 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if err := e.step(ctx, hierarchy.SetParent(e.configuredParent()), hierarchy.Forget(name)); err != nil {
 		return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
 	}
-	reply := r.Success(e.m.Name())
+	reply, stillAwaited := r.Success(e.m.Name()), e.recovery.FindAwaited(e.recoveryFacts(e.recovery.Holds()))
 	switch {
 	case awaited && neighbor && !e.relations.state.Related(name): // the operator may have meant only to end the wait
 		reply = command.WithWarnings(reply, []attr.Message{{ID: msgNeighborRemoved, Inserts: []string{name}}})
-	case slices.ContainsFunc(e.recovery.Survey(e.recoveryFacts()).Awaited, func(p pubsub.Peer) bool { return p.QMgr == name }):
+	case slices.ContainsFunc(stillAwaited, func(p pubsub.Peer) bool { return p.QMgr == name }):
 		reply = command.WithWarnings(reply, []attr.Message{{ID: msgStillAwaited, Inserts: []string{name}}})
 	}
 	return reply

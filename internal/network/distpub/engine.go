@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
@@ -83,7 +84,7 @@ type Engine struct {
 	pending  pending
 	retrying atomic.Bool // the last maintenance run failed
 
-	blocked atomic.Pointer[blockedCopy] // nil unless publications wait for room
+	reports reports
 
 	interest interestTable
 
@@ -95,7 +96,8 @@ type Engine struct {
 	standing  []qmgr.Subscription // interest that no subscription accounts for
 	branches  branches
 	repairs   repairs
-	recovery  recovering
+	recovery  recovery.State
+	holdEnded chan struct{} // is closed when the latest hold ends
 	move      move
 	bypass    bypass
 
@@ -106,7 +108,8 @@ type Engine struct {
 type view struct {
 	routing.View
 	links      map[pubsub.Peer]*link // only for Told
-	recovery   recovering
+	recovery   recovery.State
+	holdEnded  <-chan struct{}
 	topicWatch *topicWatch
 	awaited    sync.Map // the members that a routing.Uncovered note has named in the log
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/incident"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 )
 
 // A restored or re-created queue manager finds out that it had forgotten a neighbor when that one addresses its predecessor.
@@ -23,15 +24,15 @@ type bypass struct {
 }
 
 // resume begins a run that is not the first. Only a hold tells what the earlier ones have published.
-func (b *bypass) resume(stored proxysub.Recovery) {
-	b.beforeRecovery = stored.Phase != proxysub.Holding || stored.Bypassed
+func (b *bypass) resume(stored recovery.Record) {
+	b.beforeRecovery = !stored.HeldEverything()
 	b.unlinked.Store(b.beforeRecovery)
 }
 
 // updateBypass must run before and after each hold.
 func (e *Engine) updateBypass() {
 	b := &e.bypass
-	if e.recovery.Phase == proxysub.Holding {
+	if e.recovery.Holds() {
 		b.recoveryBegan = true
 		return
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -32,7 +31,7 @@ func probePattern(topic string) pubsub.Pattern { return pubsub.Pattern{Topic: to
 func (e *Engine) maintainMove(ctx context.Context) error {
 	m, state, now := &e.move, e.relations.state, e.m.Clock().Now()
 	next := pubsub.Peer{QMgr: state.Candidate()}
-	if next.QMgr == "" || !e.relations.enabled || e.recovery.Phase == proxysub.Holding {
+	if next.QMgr == "" || !e.relations.enabled || e.recovery.Holds() {
 		m.relation = 0
 		e.setProbes(nil)
 		return nil
@@ -93,8 +92,7 @@ func (e *Engine) moveTimer() <-chan time.Time {
 
 // passesProbe reports whether a probe goes on to a peer. It must not overtake the subscriptions that a recovery still awaits.
 func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
-	known := v.recovery.Phase == proxysub.Overdue || v.recovery.KnowsAllFor(to)
-	return known && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.State.Serving().Active)
+	return v.recovery.PassesProbesTo(to) && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.State.Serving().Active)
 }
 
 // noteConfirmedProbes is called when a peer has confirmed all updates.

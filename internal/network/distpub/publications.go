@@ -193,7 +193,7 @@ func (a *arrival) receive(ctx context.Context) error {
 	if onward := a.checkOnward(); onward.Action != routing.Deliver {
 		return a.refuse(onward)
 	}
-	if err := a.e.checkRoom(a.routed, a.length); err != nil {
+	if err := a.e.gate(a.routed, true, a.length); err != nil {
 		return err
 	}
 	return a.deliver()
@@ -304,7 +304,7 @@ func (a *arrival) forwardHeld() error {
 	if onward := a.checkOnward(); onward.Action != routing.Deliver {
 		return fmt.Errorf(notSent, a.content.Topic, a.refuse(onward))
 	}
-	if err := a.e.checkRoom(a.routed, a.length); err != nil {
+	if err := a.e.gate(a.routed, true, a.length); err != nil {
 		return err
 	}
 	attempt := a.attempt()

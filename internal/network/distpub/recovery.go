@@ -4,24 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
-	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
-	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/backup"
 )
 
-// The engine's side of package recovery: it stores the state, keeps the time, and holds the publications.
+// The driver of package recovery: it finds the events, and carries out their effects. gate.go has the publishers' side.
 
 const (
 	recoveryKey = "pubsub.1.recovery"
@@ -29,48 +23,75 @@ const (
 	drainPoll = 100 * time.Millisecond
 )
 
-// errHeld stops the reader of publications until the hold ends.
-var errHeld = errors.New("publications are held during a recovery")
-
-// recovering is the state of a recovery, with what publishers and the reader share of it. The turn guards it, and each view has a copy.
-type recovering struct {
-	recovery.State
-	hold  *hold  // nil once the held publications have left
-	limit *limit // set while Holding or Resumable
+// stepRecovery applies an event. It adopts the new state, shows it to publishers, and then carries out the effects, so that
+// released publications are routed by the new state. The caller holds the turn.
+func (e *Engine) stepRecovery(ctx context.Context, event recovery.Event) error {
+	effects, err := e.adoptRecovery(ctx, event)
+	if err != nil {
+		return err
+	}
+	e.updateView()
+	for _, name := range effects.StopAsks {
+		if x := e.exchanges.find(pubsub.Peer{QMgr: name}); x != nil && !e.relations.state.Knows(name) {
+			x.relation.Reminder = hierarchy.Reminder{}
+		}
+	}
+	if effects.BeginHold {
+		e.resyncAll()
+	}
+	if effects.EndHold {
+		e.resendAll() // with the probes that have waited
+		close(e.holdEnded)
+	}
+	if effects.Repair {
+		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
+	}
+	if effects.TickSoon {
+		e.pending.schedule()
+	}
+	for _, name := range effects.Ask {
+		if err := e.step(ctx, hierarchy.Repeat(name)); err != nil {
+			return err
+		}
+	}
+	if effects.Store == recovery.StoreLast {
+		return e.storeRecovery(ctx, e.recovery)
+	}
+	return nil
 }
 
-func (r *recovering) forRouting() routing.Recovery {
-	needRoom := slices.DeleteFunc(slices.Clone(r.Awaited), func(p pubsub.Peer) bool { return !r.WaitsForRoom(p) })
-	return routing.Recovery{Active: r.Phase != "", Awaited: r.Awaited, NeedRoom: needRoom, Expired: r.Expired}
+// adoptRecovery is the only function that changes e.recovery. The state stays as it is if the new one must be stored, and cannot be.
+func (e *Engine) adoptRecovery(ctx context.Context, event recovery.Event) (recovery.Effects, error) {
+	next, effects := e.recovery.Step(event)
+	for _, n := range effects.Notes {
+		e.logRecovery(n)
+	}
+	if effects.Store == recovery.StoreFirst {
+		if err := e.storeRecovery(ctx, next); err != nil {
+			return recovery.Effects{}, err
+		}
+	}
+	e.recovery = next
+	if effects.BeginHold {
+		e.holdEnded = make(chan struct{})
+		e.reports.limitStarted.Store(nil) // that was the limit of an earlier hold
+	}
+	return effects, nil
 }
 
-type hold struct {
-	ended chan struct{}
-
-	// The turn guards these.
-	logged, loggedUnknown bool
-	loggedRoom            string
+func (e *Engine) storeRecovery(ctx context.Context, s recovery.State) error {
+	e.updateBypass()
+	value, _ := json.Marshal(s.Record(e.bypass.beforeRecovery || e.bypass.unlinked.Load())) // plain data always encodes
+	return e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: value}).Wait(context.WithoutCancel(ctx))
 }
 
-// endedHold returns a hold whose publications only have to leave.
-func endedHold() *hold {
-	h := &hold{ended: make(chan struct{})}
-	close(h.ended)
-	return h
-}
-
-// limit is the time of recovery.MaxHold, which a hold shares with the waits for room that follow it.
-type limit struct{ began atomic.Pointer[time.Time] }
-
-// start reports false if the time is already running.
-func (l *limit) start(now time.Time) bool { return l.began.CompareAndSwap(nil, &now) }
-
-// loadRecovery resumes a recovery, or starts one after a restore.
+// loadRecovery resumes a recovery, or starts one after a restore. There are no links yet on which an effect could act, and the first
+// maintenance run publishes the state.
 func (e *Engine) loadRecovery(ctx context.Context) error {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	e.recovery.Original = proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
-	stored, startedBefore := proxysub.Recovery{Self: e.recovery.Original}, false
+	original := proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
+	stored, startedBefore := recovery.Record{Self: original}, false
 	err := e.m.RangeState(store.TableMeta, []byte(recoveryKey), func(_, data []byte) error {
 		startedBefore = true
 		return json.Unmarshal(data, &stored)
@@ -80,23 +101,21 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	}
 	mark, marked := backup.ReadMark(e.dir)
 	usedByAnotherInstance := !mark.Time.IsZero() && stored.RestoredAt.After(mark.Time)
-	if marked && !usedByAnotherInstance {
+	var event recovery.Event = recovery.Started{Stored: stored, Original: original, Now: e.m.Clock().Now()}
+	switch {
+	case marked && !usedByAnotherInstance:
 		if e.directory != nil {
 			e.readClusters() // first, so that the members count as known if the state is lost
 		}
 		_ = e.loadState(ctx) // maintainRelations repeats and reports a failure
-		inBackup := recovery.State{Recovery: stored, Original: e.recovery.Original}
-		err = e.storeRecovery(ctx, inBackup.AfterRestore(restoreOf(mark.Mode), e.sharesTopics(), e.recoveryFacts()))
-	} else {
-		if startedBefore {
-			e.bypass.resume(stored)
-		} else { // the start does not wait for the store, which may be full
-			e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: []byte("{}")})
-		}
-		stored.Backlog = stored.Backlog || stored.Resumable // a wait for room is not stored
-		e.enterPhase(stored)
+		event = recovery.Restored{Stored: stored, Original: original, How: restoreOf(mark.Mode), SharesTopics: e.sharesTopics(),
+			Facts: e.recoveryFacts(false)}
+	case startedBefore:
+		e.bypass.resume(stored)
+	default: // the start does not wait for the store, which may be full
+		e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: []byte("{}")})
 	}
-	if err != nil || !marked {
+	if _, err := e.adoptRecovery(ctx, event); err != nil || !marked {
 		return err
 	}
 	return backup.UnmarkRestored(e.dir)
@@ -112,138 +131,66 @@ func restoreOf(mode backup.Mode) recovery.Restore {
 	return recovery.HoldOn
 }
 
-// checkAddressee starts a hold if a message shows that one is due. The caller holds the turn.
+// checkAddressee shows a message to the recovery, which begins a hold if the message shows a loss of data. The caller holds the turn.
 func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error {
-	r, v := &e.recovery, e.view.Load()
+	v := e.view.Load()
 	if v.recovery.ShowsLoss(m, &v.State) {
-		if err := e.storeRecovery(ctx, r.Hold(m, e.recoveryFacts())); err != nil {
+		if err := e.stepRecovery(ctx, recovery.Loss{Message: m, Facts: e.recoveryFacts(true)}); err != nil {
 			return err
 		}
-		if m.Cluster == "" {
-			r.State = r.AskAgain(m.From)
-		}
-		r.State = r.Survey(e.recoveryFacts())
-		e.updateView()
-		e.pending.schedule()
 	}
-	r.State = r.Heard(m, v.Linked[m.Sender()])
+	if !e.recovery.Holds() {
+		return nil
+	}
+	return e.stepRecovery(ctx, recovery.Heard{Message: m, Linked: v.Linked[m.Sender()]})
+}
+
+// maintainRecovery applies what publishers have reported, and then looks at the queues and the peers.
+func (e *Engine) maintainRecovery(ctx context.Context) error {
+	if err := e.takeReports(ctx); err != nil {
+		return err
+	}
+	if err := e.checkBacklog(ctx); err != nil || !e.recovery.Recovering {
+		return err
+	}
+	if e.recovery.Holds() {
+		inquire := recovery.Inquire{Enabled: e.relations.enabled, Facts: e.recoveryFacts(true), Channels: e.connectedChannels()}
+		if err := e.stepRecovery(ctx, inquire); err != nil {
+			return err
+		}
+	}
+	facts := e.recoveryFacts(e.recovery.Holds())
+	if e.pending.has(taskReadClusters) && len(e.recovery.Awaited) > 0 { // the links do not reflect the directory yet; another run follows
+		return nil
+	}
+	err := e.stepRecovery(ctx, recovery.Tick{Facts: facts})
+	if err != nil { // the phase stays, but the peers that have reported need no more spare copies
+		return errors.Join(err, e.stepRecovery(ctx, recovery.Surveyed{Facts: facts}))
+	}
 	return nil
 }
 
-func (e *Engine) storeRecovery(ctx context.Context, next proxysub.Recovery) error {
-	e.updateBypass()
-	next.Bypassed = e.bypass.beforeRecovery || e.bypass.unlinked.Load()
-	value, _ := json.Marshal(next) // plain data always encodes
-	err := e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: value}).Wait(context.WithoutCancel(ctx))
-	if err == nil {
-		e.enterPhase(next)
-	}
-	return err
-}
-
-// enterPhase adopts a recovery that has been stored.
-func (e *Engine) enterPhase(next proxysub.Recovery) {
-	r, before := &e.recovery, e.recovery.State
-	var effect recovery.Effect
-	r.State, effect = before.Enter(next, e.recoveryFacts())
-	switch effect {
-	case recovery.BeginHold:
-		r.hold, r.limit = &hold{ended: make(chan struct{})}, &limit{}
-		e.resyncAll()
-	case recovery.EndHold:
-		for name := range before.Inquired() { // a partner that has not answered gets no more reminders
-			if x := e.exchanges.find(pubsub.Peer{QMgr: name}); x != nil && !e.relations.state.Knows(name) {
-				x.relation.Reminder = hierarchy.Reminder{}
-			}
-		}
-		e.resendAll()  // with the probes that have waited
-		e.updateView() // first, because the released publications are routed by it
-		close(r.hold.ended)
-		e.pending.schedule()
-	case recovery.DrainBacklog:
-		r.hold, r.limit = endedHold(), &limit{}
-	}
-}
-
-// maintainRecovery finds out who is still awaited, and moves on to the next phase.
-func (e *Engine) maintainRecovery(ctx context.Context) error {
-	r, now := &e.recovery, e.m.Clock().Now()
-	e.maintainRoom()
-	if r.Phase == "" && r.hold == nil {
-		return nil
-	}
-	defer e.updateView()
-	if r.Phase != proxysub.Holding && r.hold != nil && e.blocked.Load() == nil && (e.queues.drained() || now.After(r.DrainBy)) {
-		r.hold, r.Expired, r.Backlog = nil, false, false
-		e.updateView() // at once, so that publishers add nothing to the queue that later publications would overtake
-		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
-		if err := e.storeRecovery(ctx, r.Recovery); err != nil {
+// checkBacklog ends a wait for room when its cause has gone, and the backlog when it has left.
+func (e *Engine) checkBacklog(ctx context.Context) error {
+	now := e.m.Clock().Now()
+	if b := e.recovery.Blocked; b != nil {
+		checked := recovery.RoomChecked{Refusal: e.refusal(b.Peer, b.Length), QueueEmpty: e.queues.drained(), Now: now}
+		if err := e.stepRecovery(ctx, checked); err != nil {
 			return err
 		}
 	}
-	if r.Phase == "" {
+	if !e.recovery.IsEnding() || e.reports.noRoom.Load() != nil {
 		return nil
 	}
-	if err := e.inquire(ctx); err != nil {
-		return err
-	}
-	facts := e.recoveryFacts()
-	if e.pending.has(taskReadClusters) && len(r.Awaited) > 0 { // the links do not reflect the directory yet, and another run follows
-		return nil
-	}
-	var outcome recovery.Outcome
-	r.State, outcome = r.Step(facts)
-	if outcome.StartLimit {
-		r.limit.start(now)
-	}
-	e.logRecovery(outcome.Next.Phase, facts.Unknown(r.Holders))
-	if !outcome.Changed {
-		return nil
-	}
-	return e.storeRecovery(ctx, outcome.Next)
-}
-
-// inquire asks the partners whether they are forgotten neighbors.
-func (e *Engine) inquire(ctx context.Context) error {
-	if e.recovery.Phase != proxysub.Holding {
-		return nil
-	}
-	facts := e.recoveryFacts()
-	state, ask := e.recovery.Inquire(facts, e.relations.enabled)
-	for _, d := range e.m.Definitions("*", qmgr.ClassChannel) {
-		queue, partner, dropped := d.Get("XMITQ"), e.ChannelPartner(d.Name), false
-		if partner != "" {
-			state, dropped = state.Reached(queue, partner, facts)
-		}
-		if dropped {
-			e.log.eventf(zerolog.WarnLevel, msgRecovering, "%s is not awaited, because its transmission queue leads to %s. "+
-				"If it is a child behind that queue manager, it misses publications until it has answered", queue, partner)
-		}
-	}
-	e.recovery.State = state
-	var events []hierarchy.Event
-	for _, name := range ask {
-		events = append(events, hierarchy.Repeat(name))
-	}
-	return e.step(ctx, events...)
-}
-
-func (r *recovering) mayWait() bool { return r.Phase == proxysub.Holding || r.Resumable }
-
-// deadline returns when all waiting ends. It is zero unless that time is running.
-func (r *recovering) deadline() time.Time {
-	if !r.mayWait() || r.limit.began.Load() == nil {
-		return time.Time{}
-	}
-	return r.limit.began.Load().Add(recovery.MaxHold)
+	return e.stepRecovery(ctx, recovery.QueueChecked{Empty: e.queues.drained(), Now: now})
 }
 
 // recoveryTimer fires when maintainRecovery has work that no message announces.
 func (e *Engine) recoveryTimer() <-chan time.Time {
 	switch r := &e.view.Load().recovery; {
-	case r.hold != nil && r.Phase != proxysub.Holding && (e.blocked.Load() == nil || !r.Resumable):
+	case r.IsEnding():
 		return e.m.Clock().After(drainPoll)
-	case !r.deadline().IsZero():
+	case !r.Deadline.IsZero():
 		return e.m.Clock().After(retryDelay) // a channel may show its partner's name, or a transmission queue have room
 	}
 	return nil
@@ -252,44 +199,11 @@ func (e *Engine) recoveryTimer() <-chan time.Time {
 // parentToFollow returns PARENT, unless its change must wait until the present parent is known. That wait has the limit of a hold.
 func (e *Engine) parentToFollow() string {
 	present, configured := e.relations.state.Parent.Name, e.configuredParent()
-	if e.recovery.Phase != proxysub.Holding {
+	if !e.recovery.Holds() {
 		return configured
 	}
 	if present != configured || e.relations.state.Moving() {
-		e.recovery.limit.start(e.m.Clock().Now())
+		e.startLimit(&e.recovery)
 	}
 	return present
-}
-
-// checkHold returns errHeld if a publication must stay on its queue.
-func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error) {
-	v := e.view.Load()
-	if e.showsForgotten(v, m) {
-		e.turn.Lock()
-		e.reportForgotten(m)
-		e.turn.Unlock()
-	}
-	if v.recovery.ShowsLoss(m, &v.State) || v.recovery.Phase == proxysub.Holding {
-		e.turn.Lock()
-		err = e.checkAddressee(ctx, m)
-		e.turn.Unlock()
-	}
-	if r := &e.view.Load().recovery; r.Phase == proxysub.Holding {
-		r.limit.start(e.m.Clock().Now())
-		e.pending.schedule()
-		return errHeld
-	}
-	return err
-}
-
-func (e *Engine) awaitEndOfHold(ctx context.Context) {
-	if h := e.view.Load().recovery.hold; h != nil {
-		select {
-		case <-h.ended:
-		case <-ctx.Done():
-		}
-	}
-	for e.blocked.Load() != nil && ctx.Err() == nil {
-		clock.Sleep(ctx, e.m.Clock(), drainPoll)
-	}
 }

@@ -6,21 +6,21 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// recoveryFacts gathers what package recovery decides by. The caller holds the turn.
-func (e *Engine) recoveryFacts() recovery.Facts {
-	f := recovery.Facts{Now: e.m.Clock().Now(), Deadline: e.recovery.deadline(), Queued: e.recovery.hold != nil,
-		Hierarchy: e.relations.state, Parent: e.configuredParent(), Links: map[pubsub.Peer]recovery.Link{}}
+// recoveryFacts gathers what package recovery decides by. forHold adds the facts that only a hold needs, for which all definitions
+// are read. The caller holds the turn.
+func (e *Engine) recoveryFacts(forHold bool) recovery.Facts {
+	f := recovery.Facts{Now: e.m.Clock().Now(), Hierarchy: e.relations.state, Parent: e.configuredParent(),
+		Links: map[pubsub.Peer]recovery.Link{}}
 	since := e.view.Load().Neighbors
 	for peer, l := range e.links {
 		f.Links[peer] = recovery.Link{Reported: l.reported, Since: since[peer.QMgr], Off: e.clusters.members[peer].off, Members: l.members}
 	}
-	if e.recovery.Phase != proxysub.Holding {
+	if !forHold {
 		return f
 	}
 	f.Partners = e.partners()
@@ -74,6 +74,15 @@ func (e *Engine) partners() (list []recovery.Partner) {
 		}
 	}
 	return slices.DeleteFunc(list, func(p recovery.Partner) bool { return p.Name == e.m.Name() || decorated[p.Name] })
+}
+
+func (e *Engine) connectedChannels() (list []recovery.Channel) {
+	for _, d := range e.m.Definitions("*", qmgr.ClassChannel) {
+		if partner := e.ChannelPartner(d.Name); partner != "" {
+			list = append(list, recovery.Channel{Queue: d.Get("XMITQ"), QMgr: partner})
+		}
+	}
+	return list
 }
 
 // decorates reports whether a queue's name is that of a queue manager with qualifiers before or after it.

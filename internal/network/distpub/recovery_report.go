@@ -11,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -24,22 +24,25 @@ const (
 	channelRemedy = "Reset and start the channels in both directions"
 )
 
-func (e *Engine) logRecovery(next proxysub.Phase, unknown []pubsub.Peer) {
-	r := &e.recovery
-	switch {
-	case next == "":
-		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
-	case next != r.Phase && len(unknown) > 0:
-		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held. These may be forgotten neighbors, "+
-			"whose subscribers now miss publications: %.500s", describePeers(unknown))
-	case next != r.Phase && len(r.Holders) > 0:
+func (e *Engine) logRecovery(n recovery.Note) {
+	switch n.Kind {
+	case recovery.NoteHolding:
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(nil, n.Peers))
+	case recovery.NoteMisnamed:
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "%s is not awaited, because its transmission queue leads to %s. "+
+			"If it is a child behind that queue manager, it misses publications until it has answered", n.Queue, n.QMgr)
+	case recovery.NoteReleased:
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(n.Peers, nil))
+	case recovery.NoteUnreported:
 		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. "+
-			"Each gets spare copies until it reports. %s", describePeers(r.Holders), channelRemedy)
-	case next != r.Phase:
-		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.Awaited, nil))
-	case next == proxysub.Holding && (!r.hold.logged || len(unknown) > 0 && !r.hold.loggedUnknown):
-		r.hold.logged, r.hold.loggedUnknown = true, len(unknown) > 0
-		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.Awaited, r.Holders))
+			"Each gets spare copies until it reports. %s", describePeers(n.Peers), channelRemedy)
+	case recovery.NoteUnknown:
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held. These may be forgotten neighbors, "+
+			"whose subscribers now miss publications: %.500s", describePeers(n.Peers))
+	case recovery.NoteNoRoom:
+		e.log.logf(zerolog.WarnLevel, msgRecovering, n.Refusal.QMgr, "this queue manager %s", describeRefusal(n.Refusal))
+	case recovery.NoteRecovered:
+		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
 	}
 }
 
@@ -48,10 +51,10 @@ func (e *Engine) recoveryFindings() []diagnosis.Finding {
 	if len(r.Awaited) == 0 {
 		return nil
 	}
-	f := diagnosis.Finding{Severe: !r.Resumable && !r.deadline().IsZero(), Kind: "queue manager", Name: e.m.Name(),
+	f := diagnosis.Finding{Severe: !r.Resumable && !r.Deadline.IsZero(), Kind: "queue manager", Name: e.m.Name(),
 		Problem: diagnosis.Recovering, Cause: "it " + e.describeRecovery(r.Awaited, r.Holders)}
-	if blocked := e.blocked.Load(); blocked != nil {
-		f.Severe, f.Cause = true, "it "+blocked.describe()
+	if blocked := e.blockedCopy(); blocked != nil {
+		f.Severe, f.Cause = true, "it "+describeRefusal(blocked.Refusal)
 	}
 	return []diagnosis.Finding{f}
 }
@@ -97,24 +100,24 @@ func (e *Engine) guessesAmong(holders []pubsub.Peer) []pubsub.Peer {
 	return slices.DeleteFunc(slices.Clone(holders), func(p pubsub.Peer) bool { return p.QMgr == "" || known[p.QMgr] })
 }
 
-func (b *blockedCopy) describe() string {
-	cause := fmt.Sprintf("whose transmission queue %s refuses a copy with %s", b.queue, describe(b.reason))
+func describeRefusal(b recovery.Refusal) string {
+	cause := fmt.Sprintf("whose transmission queue %s refuses a copy with %s", b.Queue, describe(b.Reason))
 	remedy := channelRemedy + ", or raise that transmission queue's "
 	switch {
-	case b.queue == "":
-		cause, remedy = "for which no copy can be put: "+describe(b.reason), "Repair the transmission queue or alias with its name"
-	case b.reason == mqi.MQRC_Q_FULL:
-		cause, remedy = "whose transmission queue "+b.queue+" is at least half full", remedy+"MAXDEPTH"
-	case b.reason == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
-		cause, remedy = "whose transmission queue "+b.queue+" has too little space", remedy+"MAXFSIZE"
-	case b.reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q:
+	case b.Queue == "":
+		cause, remedy = "for which no copy can be put: "+describe(b.Reason), "Repair the transmission queue or alias with its name"
+	case b.Reason == mqi.MQRC_Q_FULL:
+		cause, remedy = "whose transmission queue "+b.Queue+" is at least half full", remedy+"MAXDEPTH"
+	case b.Reason == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
+		cause, remedy = "whose transmission queue "+b.Queue+" has too little space", remedy+"MAXFSIZE"
+	case b.Reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q:
 		remedy = "Raise MAXMSGL of the neighbor, its " + qmgr.PublicationQueue + " and both ends of the channel, and then of that queue"
-	case b.reason == mqi.MQRC_PUT_INHIBITED:
-		remedy = objdef.Repair(b.queue, b.reason)
+	case b.Reason == mqi.MQRC_PUT_INHIBITED:
+		remedy = objdef.Repair(b.Queue, b.Reason)
 	default:
 		remedy = "Repair that transmission queue"
 	}
-	return fmt.Sprintf(recoveryCause+", %s; "+heldEffect+". %s", b.peer.QMgr, cause, remedy)
+	return fmt.Sprintf(recoveryCause+", %s; "+heldEffect+". %s", b.QMgr, cause, remedy)
 }
 
 func describePeers(peers []pubsub.Peer) string {

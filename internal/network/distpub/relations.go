@@ -16,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
@@ -140,7 +140,7 @@ func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.
 
 func (e *Engine) node() hierarchy.Node {
 	return hierarchy.Node{Name: e.m.Name(), QMID: e.m.QmgrDef().Get("QMID"), Clustered: len(e.clusters.topics) > 0,
-		Recovering: e.recovery.Phase == proxysub.Holding, Remembers: e.recovery.Remembers}
+		Recovering: e.recovery.Holds(), Remembers: e.recovery.Remembers}
 }
 
 // step applies events, stores each new state and queues the resulting messages for flush.
@@ -211,7 +211,9 @@ func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 	apply := func() error { return e.applyRelation(ctx, d) }
 	order := &e.exchanges.with(d.Sender()).relation
 	if e.recovery.AwaitsAnswer(d.From) && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
-		e.recovery.State = e.recovery.Denied(d.From)
+		if err := e.stepRecovery(ctx, recovery.Denied{Name: d.From}); err != nil {
+			return err
+		}
 	}
 	receipt, err := order.Receive(*d.Relation, e.m.Clock().Now(), apply)
 	if kind := d.Relation.Kind; (kind == hierarchy.Leave || kind == hierarchy.Left) && !e.relations.state.Related(d.From) {

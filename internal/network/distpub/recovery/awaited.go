@@ -4,20 +4,19 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
-// Survey brings Awaited and Holders up to date.
-func (s State) Survey(f Facts) State {
-	s.Awaited = s.findAwaited(f)
+// survey brings Awaited and Holders up to date.
+func (s State) survey(f Facts) State {
+	s.Awaited = s.FindAwaited(f)
 	s.Holders = s.findHolders(f)
 	return s
 }
 
-// findAwaited lists the peers whose subscriptions are unknown.
-func (s State) findAwaited(f Facts) (awaited []pubsub.Peer) {
-	if s.Phase == "" {
+// FindAwaited lists the peers whose subscriptions are unknown now. Awaited is its result at the last survey.
+func (s State) FindAwaited(f Facts) (awaited []pubsub.Peer) {
+	if !s.Recovering {
 		return nil
 	}
 	for peer, l := range f.Links {
@@ -25,7 +24,7 @@ func (s State) findAwaited(f Facts) (awaited []pubsub.Peer) {
 			awaited = append(awaited, peer)
 		}
 	}
-	if s.Phase == proxysub.Holding {
+	if s.Holds() {
 		awaited = append(awaited, slices.DeleteFunc(s.possiblePeers(f), s.IsDismissed)...)
 	}
 	slices.SortFunc(awaited, func(a, b pubsub.Peer) int {
@@ -37,7 +36,7 @@ func (s State) findAwaited(f Facts) (awaited []pubsub.Peer) {
 // findHolders leaves out the recorded neighbors, once any one of them has had the chance to show that the record is outdated.
 // Both parents of a recorded move remain, because that move may have ended since.
 func (s State) findHolders(f Facts) []pubsub.Peer {
-	if s.Phase != proxysub.Holding {
+	if !s.Holds() {
 		return nil
 	}
 	holders := slices.DeleteFunc(slices.Clone(s.Awaited), s.IsDismissed)
@@ -52,7 +51,7 @@ func (s State) findHolders(f Facts) []pubsub.Peer {
 
 // possiblePeers lists those that may yet get a link.
 func (s State) possiblePeers(f Facts) (peers []pubsub.Peer) {
-	names := slices.AppendSeq(s.partners(f), s.Inquired())
+	names := slices.AppendSeq(s.partners(f), s.inquired())
 	names = slices.DeleteFunc(names, func(name string) bool { return s.inquiries[name].ended() || f.Hierarchy.IsGone(name) })
 	if p := f.Hierarchy.Parent; p.Name == f.Parent && p.Since != 0 { // it has been asked to be the parent, and has not refused
 		names = append(names, p.Name)

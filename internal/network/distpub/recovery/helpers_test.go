@@ -1,4 +1,4 @@
-package recovery_test
+package recovery
 
 import (
 	"fmt"
@@ -8,16 +8,29 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
 // situation is the state and the facts of one row. It starts as a re-created queue manager with incarnation 1 in epoch 30, which is
 // not recovering. Its parent TOP and its child KID are recorded, and have not reported.
 type situation struct {
-	s recovery.State
-	f recovery.Facts
+	s State
+	f Facts
 	m *proxysub.Message
+}
+
+func newSituation() *situation {
+	x := &situation{s: State{Self: 1, Remembers: 25, Original: 1}}
+	x.f = Facts{Now: time.Unix(1000, 0), Parent: "TOP",
+		Links: map[pubsub.Peer]Link{peer("TOP"): {Since: 20}, peer("KID"): {Since: 25}}}
+	x.f.Hierarchy = hierarchy.State{Epoch: 30, Parent: hierarchy.Parent{Name: "TOP", Since: 20, Active: true},
+		Children: []hierarchy.Child{{Name: "KID", Since: 25}}}
+	return x
+}
+
+func (x *situation) step(e Event) (effects Effects) {
+	x.s, effects = x.s.Step(e)
+	return effects
 }
 
 type change = func(*situation)
@@ -33,11 +46,7 @@ func given(changes ...change) []change { return changes }
 func check(t *testing.T, decide func(*situation) string, rows []row) {
 	t.Helper()
 	for _, r := range rows {
-		x := &situation{s: recovery.State{Recovery: proxysub.Recovery{Self: 1, Remembers: 25}, Original: 1}}
-		x.f = recovery.Facts{Now: time.Unix(1000, 0), Parent: "TOP",
-			Links: map[pubsub.Peer]recovery.Link{peer("TOP"): {Since: 20}, peer("KID"): {Since: 25}}}
-		x.f.Hierarchy = hierarchy.State{Epoch: 30, Parent: hierarchy.Parent{Name: "TOP", Since: 20, Active: true},
-			Children: []hierarchy.Child{{Name: "KID", Since: 25}}}
+		x := newSituation()
 		for _, c := range r.given {
 			c(x)
 		}
@@ -67,31 +76,31 @@ func word(set bool, text string) string {
 	return " "
 }
 
-func describe(r proxysub.Recovery) string {
-	return fmt.Sprint(r.Phase, word(r.Moved, "moved"), word(r.Trusted, "trusted"), r.Predecessors, " remembers ", r.Remembers)
+func describe(s State) string {
+	r := s.Record(false)
+	return fmt.Sprint(r.Phase, word(r.HoldIsOff, "moved"), word(r.Trusted, "trusted"), r.Predecessors, " remembers ", r.Remembers)
 }
 
-func holding(x *situation)   { x.s.Phase, x.f.Queued = proxysub.Holding, true }
-func overdue(x *situation)   { x.s.Phase = proxysub.Overdue }
-func resumable(x *situation) { x.s.Phase, x.s.Resumable = proxysub.Overdue, true }
+func holding(x *situation)   { x.s.Phase, x.s.Recovering = Holding, true }
+func overdue(x *situation)   { x.s.Phase, x.s.Recovering = Overdue, true }
+func resumable(x *situation) { x.s.Phase, x.s.Recovering, x.s.Resumable = Overdue, true, true }
 func holdOn(x *situation)    { x.s.Original = 9 }
-func holdOff(x *situation)   { x.s.Original, x.s.Moved = 9, true }
+func holdOff(x *situation)   { x.s.Original, x.s.HoldIsOff = 9, true }
 func trusted(x *situation)   { x.s.Trusted = true }
 func recovered(x *situation) { x.s.Predecessors = []proxysub.Incarnation{7} }
-func queued(x *situation)    { x.f.Queued = true }
 func alone(x *situation) {
-	x.f.Parent, x.f.Hierarchy, x.f.Links = "", hierarchy.State{}, map[pubsub.Peer]recovery.Link{}
+	x.f.Parent, x.f.Hierarchy, x.f.Links = "", hierarchy.State{}, map[pubsub.Peer]Link{}
 }
 func moving(x *situation)     { x.f.Hierarchy.Old = hierarchy.Parent{Name: "OLD", Since: 5, Active: true} }
 func parentDown(x *situation) { x.f.ParentDown = true }
-func surveyed(x *situation)   { x.s = x.s.Survey(x.f) }
-func asked(x *situation)      { x.s, _ = x.s.Inquire(x.f, true) }
-func frozen(x *situation)     { x.s, _ = x.s.Inquire(x.f, false) }
+func surveyed(x *situation)   { x.s = x.s.survey(x.f) }
+func inquired(x *situation)   { x.step(Inquire{Enabled: true, Facts: x.f}) }
+func frozen(x *situation)     { x.step(Inquire{Facts: x.f}) }
 func receipt(x *situation)    { x.m.Update, x.m.Receipt = nil, &proxysub.Receipt{} }
 
 func heard(x *situation) {
 	_, linked := x.f.Links[x.m.Sender()]
-	x.s = x.s.Heard(x.m, linked)
+	x.step(Heard{x.m, linked})
 }
 
 func joining(x *situation) {
@@ -107,19 +116,22 @@ func refused(x *situation) {
 func parent(name string) change              { return func(x *situation) { x.f.Parent = name } }
 func remembers(epoch hierarchy.Epoch) change { return func(x *situation) { x.s.Remembers = epoch } }
 func dismissed(name string) change           { return func(x *situation) { x.s.Dismissed = []string{name} } }
-func denied(name string) change              { return func(x *situation) { x.s = x.s.Denied(name) } }
-func askAgain(name string) change            { return func(x *situation) { x.s = x.s.AskAgain(name) } }
-func reached(queue, manager string) change {
-	return func(x *situation) { x.s, _ = x.s.Reached(queue, manager, x.f) }
+func denied(name string) change              { return func(x *situation) { x.step(Denied{name}) } }
+func askAgain(name string) change {
+	return func(x *situation) { x.s = x.s.withProgress(name, unasked) }
 }
-func link(name string, l recovery.Link) change {
+func reached(queue, manager string) change {
+	return func(x *situation) { x.step(Inquire{true, []Channel{{queue, manager}}, x.f}) }
+}
+func reachedWhileFrozen(x *situation) { x.step(Inquire{false, []Channel{{"X", "Y"}}, x.f}) }
+func link(name string, l Link) change {
 	return func(x *situation) { x.f.Links[peer(name)] = l }
 }
-func reported(name string) change     { return link(name, recovery.Link{Reported: true}) }
-func timeLeft(d time.Duration) change { return func(x *situation) { x.f.Deadline = x.f.Now.Add(d) } }
+func reported(name string) change     { return link(name, Link{Reported: true}) }
+func timeLeft(d time.Duration) change { return func(x *situation) { x.s.Deadline = x.f.Now.Add(d) } }
 
 func partner(name string) change {
-	return func(x *situation) { x.f.Partners = []recovery.Partner{{Name: name}} }
+	return func(x *situation) { x.f.Partners = []Partner{{Name: name}} }
 }
 
 func unserved(x *situation) { x.f.Partners[0].Unserved = true }
@@ -138,7 +150,7 @@ func message(from string, to proxysub.Incarnation, epoch hierarchy.Epoch) change
 func inCluster(x *situation) {
 	alone(x)
 	holding(x)
-	x.f.Clusters = []recovery.Cluster{{Name: "C", Complete: true, Members: 2}}
+	x.f.Clusters = []Cluster{{Name: "C", Complete: true, Members: 2}}
 }
 
 func compared(x *situation)        { x.f.Clusters[0].Compared = true }
@@ -146,3 +158,10 @@ func otherRepository(x *situation) { x.f.Clusters[0].AwaitsRepository = true }
 func incomplete(x *situation)      { x.f.Clusters[0].Complete = false }
 func noMembers(x *situation)       { x.f.Clusters[0].Members = 0 }
 func topicHost(x *situation)       { x.f.Clusters[0].HostsTopics = true }
+
+func noPartners(x *situation) { x.f.Partners = nil }
+
+func timeIsUp(x *situation) {
+	timeLeft(0)(x)
+	x.step(Tick{x.f})
+}

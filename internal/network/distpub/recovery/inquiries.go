@@ -38,37 +38,63 @@ func (s State) withProgress(name string, p progress) State {
 	return s
 }
 
-// Inquired lists the partners that have been or will be asked.
-func (s State) Inquired() iter.Seq[string] { return maps.Keys(s.inquiries) }
+// inquired lists the partners that have been or will be asked.
+func (s State) inquired() iter.Seq[string] { return maps.Keys(s.inquiries) }
 
 // AwaitsAnswer reports whether a partner has been asked, and has not denied a relation.
 func (s State) AwaitsAnswer(name string) bool { return s.inquiries[name].progress == asked }
 
-// AskAgain has the next Inquire ask a queue manager, whether or not it is a partner.
-func (s State) AskAgain(name string) State { return s.withProgress(name, unasked) }
+// Denied is a partner's answer that it is neither parent nor child.
+type Denied struct{ Name string }
 
-// Denied notes that a partner is neither parent nor child.
-func (s State) Denied(name string) State { return s.withProgress(name, unrelated) }
+func (e Denied) apply(s *step) {
+	if s.AwaitsAnswer(e.Name) {
+		s.State = s.withProgress(e.Name, unrelated)
+	}
+}
 
-// Heard notes any message. linked says whether there is a link to its sender.
-func (s State) Heard(m *proxysub.Message, linked bool) State {
+// Heard is the arrival of any message.
+type Heard struct {
+	Message *proxysub.Message
+	Linked  bool // there is a link to its sender
+}
+
+func (e Heard) apply(s *step) {
+	if !s.Holds() {
+		return
+	}
+	m := e.Message
 	if i, inquired := s.inquiries[m.From]; inquired && m.Cluster == "" && !i.exists {
 		if i.progress == misnamed {
 			i.progress = asked
 		}
-		s = s.ownInquiries()
+		s.State = s.ownInquiries()
 		s.inquiries[m.From] = inquiry{i.progress, true}
 	}
-	if m.Receipt == nil && linked { // a receipt has no epoch, so it could not show a change
+	if m.Receipt == nil && e.Linked { // a receipt has no epoch, so it could not show a change
 		s.heard = true
 	}
-	return s
 }
 
-// Inquire returns the partners to ask now. While relations are not enabled an answer has no effect, so all are asked afterwards.
-func (s State) Inquire(f Facts, enabled bool) (next State, ask []string) {
-	s = s.ownInquiries()
-	for _, name := range s.partners(f) {
+// Inquire asks the partners that have not been asked yet. It precedes each Tick of a hold.
+type Inquire struct {
+	Enabled  bool // relations can change; otherwise an answer has no effect, so all partners are asked again afterwards
+	Channels []Channel
+	Facts
+}
+
+// Channel is a channel that is connected.
+type Channel struct {
+	Queue string // its transmission queue
+	QMgr  string // at its other end
+}
+
+func (e Inquire) apply(s *step) {
+	if !s.Holds() {
+		return
+	}
+	s.State = s.ownInquiries()
+	for _, name := range s.partners(e.Facts) {
 		if _, known := s.inquiries[name]; !known {
 			s.inquiries[name] = inquiry{}
 		}
@@ -76,25 +102,26 @@ func (s State) Inquire(f Facts, enabled bool) (next State, ask []string) {
 	for name, i := range s.inquiries {
 		switch {
 		case i.ended():
-		case !enabled:
+		case !e.Enabled:
 			i.progress = unasked
 		case i.progress == unasked:
-			i.progress, ask = asked, append(ask, name)
+			i.progress, s.effects.Ask = asked, append(s.effects.Ask, name)
 		}
 		s.inquiries[name] = i
 	}
-	return s, ask
+	for _, c := range e.Channels {
+		if s.isMisnamed(c, e.Facts) { // the inquiry has been sent all the same, so a child behind a gateway joins again
+			s.State = s.withProgress(c.Queue, misnamed)
+			s.note(Note{Kind: NoteMisnamed, Queue: c.Queue, QMgr: c.QMgr})
+		}
+	}
 }
 
-// Reached notes to which queue manager the channel of a transmission queue is connected. If that has another name, the wait for the
-// queue's name is dropped. Its inquiry has been sent all the same, so a child behind a gateway joins again.
-func (s State) Reached(queue, manager string, f Facts) (next State, dropped bool) {
+// isMisnamed reports whether a channel shows that the name of its transmission queue is probably no queue manager's.
+func (s State) isMisnamed(c Channel, f Facts) bool {
 	guesses := !s.trustsRelations(f) && !s.HoldsForAll()
-	exists := s.inquiries[queue].exists || queue == f.Parent || f.Hierarchy.Related(queue)
-	if !guesses || exists || manager == queue || !s.AwaitsAnswer(queue) {
-		return s, false
-	}
-	return s.withProgress(queue, misnamed), true
+	exists := s.inquiries[c.Queue].exists || c.Queue == f.Parent || f.Hierarchy.Related(c.Queue)
+	return guesses && !exists && c.QMgr != c.Queue && s.AwaitsAnswer(c.Queue)
 }
 
 // trustsRelations reports whether nothing suggests that a parent or child was forgotten.

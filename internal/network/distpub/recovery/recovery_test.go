@@ -1,24 +1,24 @@
-package recovery_test
+package recovery
 
 import (
 	"cmp"
 	"fmt"
 	"testing"
-	"time"
-
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 )
 
-func restore(how recovery.Restore) func(*situation) string {
-	return func(x *situation) string { return describe(x.s.AfterRestore(how, len(x.f.Clusters) > 0, x.f)) }
+func restore(how Restore) func(*situation) string {
+	return func(x *situation) string {
+		s, _ := State{}.Step(Restored{x.s.Record(false), x.s.Original, how, len(x.f.Clusters) > 0, x.f})
+		return describe(s)
+	}
 }
 
 func hold(x *situation) string {
 	if !x.s.ShowsLoss(x.m, &x.f.Hierarchy) {
 		return "no loss"
 	}
-	return describe(x.s.Hold(x.m, x.f))
+	x.step(Loss{x.m, x.f})
+	return describe(x.s)
 }
 
 // survey gives the awaited peers, and then those for which publications are held.
@@ -28,24 +28,26 @@ func survey(x *situation) string {
 }
 
 func inquire(x *situation) string {
-	_, ask := x.s.Inquire(x.f, true)
-	_, again := x.s.Inquire(x.f, true)
-	return fmt.Sprint(ask, word(len(again) != len(ask), "and its receiver has changed"))
+	_, first := x.s.Step(Inquire{Enabled: true, Facts: x.f})
+	_, again := x.s.Step(Inquire{Enabled: true, Facts: x.f})
+	return fmt.Sprint(first.Ask, word(len(again.Ask) != len(first.Ask), "and its receiver has changed"))
 }
 
-func step(x *situation) string {
-	_, o := x.s.Step(x.f)
-	return word(o.Changed, "now") + cmp.Or(string(o.Next.Phase), "recovered") +
-		word(o.Next.Resumable, "resumable") + word(o.StartLimit, "limited")
+func tick(x *situation) string {
+	before := x.s
+	surveyed, _ := before.Step(Surveyed{x.f})
+	effects := x.step(Tick{x.f})
+	return word(effects.Store == StoreFirst, "now") + cmp.Or(x.s.Record(false).Phase, "recovered") +
+		word(x.s.Resumable, "resumable") + word(before.Deadline.IsZero() && !surveyed.Deadline.IsZero(), "limited")
 }
 
-func enter(phase proxysub.Phase) func(*situation) string {
+// after describes the state that follows an event.
+func after(event func(*situation) Event) func(*situation) string {
 	return func(x *situation) string {
-		surveyed(x)
-		s, effect := x.s.Enter(proxysub.Recovery{Self: 1, Phase: phase, Backlog: phase != ""}, x.f)
-		return fmt.Sprint([]string{"nothing ", "hold ", "release ", "drain "}[effect], names(s.Awaited), names(s.Holders),
-			word(s.Expired, "expired"), word(s.DrainBy.Sub(x.f.Now) == 5*time.Minute, "timed"), word(s.AwaitsAnswer("X"), "asking"),
-			word(s.Phase != phase || s.Original != x.s.Original, "in the wrong state"))
+		original, effects := x.s.Original, x.step(event(x))
+		return fmt.Sprint(word(effects.BeginHold, "hold"), word(effects.EndHold, "release"), names(x.s.Awaited), names(x.s.Holders),
+			word(x.s.Expired, "expired"), word(x.s.DrainBy.Sub(x.f.Now) == MaxHold, "timed"), word(x.s.AwaitsAnswer("X"), "asking"),
+			word(x.s.Original != original, "as another queue manager"))
 	}
 }
 
@@ -55,7 +57,7 @@ func aboutKid(x *situation) string {
 }
 
 func TestAfterRestore(t *testing.T) {
-	check(t, restore(recovery.HoldOn), []row{
+	check(t, restore(HoldOn), []row{
 		{"recorded neighbors", given(parent(""), trusted), "holding [1] remembers 30"},
 		{"a parent that has not answered", given(alone, parent("TOP")), "holding [1] remembers 0"},
 		{"clustered topics", given(inCluster, overdue), "holding [1] remembers 0"},
@@ -64,14 +66,14 @@ func TestAfterRestore(t *testing.T) {
 }
 
 func TestAfterRestoreWithoutHold(t *testing.T) {
-	check(t, restore(recovery.HoldOff), []row{
+	check(t, restore(HoldOff), []row{
 		{"the record is trusted", given(), "holding moved trusted [1] remembers 30"},
 		{"even if the backup was holding", given(holding, holdOn), "holding moved trusted [1] remembers 25"},
 	})
 }
 
 func TestAfterMove(t *testing.T) {
-	check(t, restore(recovery.Move), []row{
+	check(t, restore(Move), []row{
 		{"the record is trusted", given(holdOn), "holding moved trusted [1] remembers 30"},
 		{"a hold for all goes on", given(holding, holdOn), "holding [1] remembers 25"},
 		{"so does a doubt", given(holding), "holding moved [1] remembers 25"},
@@ -110,9 +112,9 @@ func TestSurvey(t *testing.T) {
 		{"but not with a receipt", given(holding, trusted, message("KID", 1, 30), receipt, heard), "[KID TOP] [KID TOP]"},
 		{"and a stranger is none", given(holding, trusted, message("X", 1, 30), heard), "[KID TOP] [KID TOP]"},
 		{"a relation that is newer than the record",
-			given(holding, remembers(24), link("A@C", recovery.Link{Since: 25})), "[A@C KID TOP] [KID]"},
-		{"a recorded move may have ended", given(holding, moving, link("OLD", recovery.Link{})), "[KID OLD TOP] [OLD TOP]"},
-		{"a member without publish/subscribe never reports", given(alone, holding, link("A@C", recovery.Link{Off: true})), "[] []"},
+			given(holding, remembers(24), link("A@C", Link{Since: 25})), "[A@C KID TOP] [KID]"},
+		{"a recorded move may have ended", given(holding, moving, link("OLD", Link{})), "[KID OLD TOP] [OLD TOP]"},
+		{"a member without publish/subscribe never reports", given(alone, holding, link("A@C", Link{Off: true})), "[] []"},
 		{"a dismissed neighbor still gets spare copies", given(holding, holdOn, dismissed("KID")), "[KID TOP] [TOP]"},
 		{"after the hold only links count", given(overdue, holdOn, partner("X")), "[KID TOP] []"},
 		{"a parent that is about to accept", given(holding, joining), "[KID TOP] [TOP]"},
@@ -123,25 +125,25 @@ func TestSurvey(t *testing.T) {
 
 func TestSurveyOfPartners(t *testing.T) {
 	check(t, survey, []row{
-		{"a partner may be a forgotten child", given(alone, holding, partner("X"), asked), "[X] [X]"},
-		{"until it denies that", given(alone, holding, partner("X"), asked, denied("X"), message("X", 1, 0), heard), "[] []"},
+		{"a partner may be a forgotten child", given(alone, holding, partner("X"), inquired), "[X] [X]"},
+		{"until it denies that", given(alone, holding, partner("X"), inquired, denied("X"), message("X", 1, 0), heard), "[] []"},
 		{"or reports", given(alone, holding, partner("X"), reported("X")), "[] []"},
 		{"or is dismissed", given(alone, holding, partner("X"), dismissed("X")), "[] []"},
 		{"or was removed", given(alone, holding, partner("X"), gone("X")), "[] []"},
 		{"the sender that began the hold", given(alone, holding, askAgain("X")), "[X] [X]"},
 		{"without a channel it cannot answer", given(alone, holding, partner("X"), unserved), "[] []"},
 		{"but the hold for all lets the operator define one", given(alone, holding, holdOn, partner("X"), unserved), "[X] [X]"},
-		{"its channel leads to another name", given(alone, holding, partner("X"), asked, reached("X", "Y")), "[] []"},
-		{"its channel leads to it", given(alone, holding, partner("X"), asked, reached("X", "X")), "[X] [X]"},
-		{"it has not been asked", given(alone, holding, partner("X"), reached("X", "Y")), "[X] [X]"},
-		{"the hold for all does not guess", given(alone, holding, holdOn, partner("X"), asked, reached("X", "Y")), "[X] [X]"},
-		{"nor does a trusted record", given(alone, holding, trusted, askAgain("X"), asked, reached("X", "Y")), "[X] [X]"},
-		{"a parent behind a gateway", given(alone, holding, parent("X"), partner("X"), asked, reached("X", "Y")), "[X] [X]"},
-		{"also a recorded one", given(holding, joining, parent(""), partner("TOP"), asked, reached("TOP", "Y")), "[KID TOP] [TOP]"},
+		{"its channel leads to another name", given(alone, holding, partner("X"), inquired, reached("X", "Y")), "[] []"},
+		{"its channel leads to it", given(alone, holding, partner("X"), inquired, reached("X", "X")), "[X] [X]"},
+		{"it has not been asked", given(alone, holding, partner("X"), reachedWhileFrozen), "[X] [X]"},
+		{"the hold for all does not guess", given(alone, holding, holdOn, partner("X"), inquired, reached("X", "Y")), "[X] [X]"},
+		{"nor does a trusted record", given(alone, holding, trusted, askAgain("X"), inquired, reached("X", "Y")), "[X] [X]"},
+		{"a parent behind a gateway", given(alone, holding, parent("X"), partner("X"), inquired, reached("X", "Y")), "[X] [X]"},
+		{"also a recorded one", given(holding, joining, parent(""), partner("TOP"), inquired, reached("TOP", "Y")), "[KID TOP] [TOP]"},
 		{"it has spoken",
-			given(alone, holding, askAgain("X"), message("X", 1, 0), heard, askAgain("X"), asked, reached("X", "Y")), "[X] [X]"},
-		{"it speaks later", given(alone, holding, partner("X"), asked, reached("X", "Y"), message("X", 1, 0), heard), "[X] [X]"},
-		{"but as a member", given(alone, holding, partner("X"), asked, reached("X", "Y"), message("X@C", 1, 0), heard), "[] []"},
+			given(alone, holding, askAgain("X"), message("X", 1, 0), heard, askAgain("X"), inquired, reached("X", "Y")), "[X] [X]"},
+		{"it speaks later", given(alone, holding, partner("X"), inquired, reached("X", "Y"), message("X", 1, 0), heard), "[X] [X]"},
+		{"but as a member", given(alone, holding, partner("X"), inquired, reached("X", "Y"), message("X@C", 1, 0), heard), "[] []"},
 	})
 }
 
@@ -150,8 +152,8 @@ func TestSurveyOfClusters(t *testing.T) {
 		{"a re-created repository has no source", given(inCluster, reported("Z@D")), "[@C] [@C]"},
 		{"the operator ends that wait", given(inCluster, dismissed("C")), "[] []"},
 		{"another repository has answered", given(inCluster, compared), "[] []"},
-		{"the only repository relies on a member", given(inCluster, link("A@C", recovery.Link{Reported: true, Members: 2})), "[] []"},
-		{"which knows more members", given(inCluster, link("A@C", recovery.Link{Reported: true, Members: 3})), "[@C] [@C]"},
+		{"the only repository relies on a member", given(inCluster, link("A@C", Link{Reported: true, Members: 2})), "[] []"},
+		{"which knows more members", given(inCluster, link("A@C", Link{Reported: true, Members: 3})), "[@C] [@C]"},
 		{"another repository is still to answer", given(inCluster, otherRepository, reported("A@C")), "[@C] [@C]"},
 		{"it is still joining", given(inCluster, compared, incomplete), "[@C] [@C]"},
 		{"it knows nobody", given(inCluster, compared, noMembers), "[@C] [@C]"},
@@ -164,20 +166,20 @@ func TestSurveyOfClusters(t *testing.T) {
 
 func TestInquire(t *testing.T) {
 	check(t, inquire, []row{
-		{"a partner", given(partner("X"), askAgain("Y"), denied("Y")), "[X]"},
-		{"only once", given(partner("X"), asked), "[]"},
-		{"again after PSMODE(COMPAT)", given(partner("X"), asked, frozen), "[X]"},
-		{"unless it has answered", given(partner("X"), asked, denied("X"), frozen), "[]"},
-		{"again after a new sign of loss", given(partner("X"), asked, denied("X"), askAgain("X")), "[X]"},
-		{"a trusted record", given(trusted, partner("X")), "[]"},
-		{"also without a parent", given(alone, trusted, partner("X")), "[]"},
-		{"PARENT differs from the record", given(trusted, parent("NEW"), partner("X")), "[X]"},
-		{"the parent has not accepted", given(trusted, joining, partner("X")), "[X]"},
+		{"a partner", given(holding, partner("Y"), inquired, denied("Y"), partner("X")), "[X]"},
+		{"only once", given(holding, partner("X"), inquired), "[]"},
+		{"again after PSMODE(COMPAT)", given(holding, partner("X"), inquired, frozen), "[X]"},
+		{"unless it has answered", given(holding, partner("X"), inquired, denied("X"), frozen), "[]"},
+		{"again after a new sign of loss", given(holding, partner("X"), inquired, denied("X"), askAgain("X")), "[X]"},
+		{"a trusted record", given(holding, trusted, partner("X")), "[]"},
+		{"also without a parent", given(holding, alone, trusted, partner("X")), "[]"},
+		{"PARENT differs from the record", given(holding, trusted, parent("NEW"), partner("X")), "[X]"},
+		{"the parent has not accepted", given(holding, trusted, joining, partner("X")), "[X]"},
 	})
 }
 
-func TestStep(t *testing.T) {
-	check(t, step, []row{
+func TestTick(t *testing.T) {
+	check(t, tick, []row{
 		{"all have reported", given(holding, reported("TOP"), reported("KID")), "now recovered limited"},
 		{"after the hold too", given(overdue, reported("TOP"), reported("KID")), "now recovered"},
 		{"only spare copies are needed", given(holding), "now overdue resumable"},
@@ -197,29 +199,32 @@ func TestStep(t *testing.T) {
 	})
 }
 
-func TestEnterHold(t *testing.T) {
-	check(t, enter(proxysub.Holding), []row{
-		{"a new hold forgets the last", given(overdue, partner("X"), asked), "hold [] []"},
-		{"a running one goes on", given(holding, partner("X"), asked), "nothing [KID TOP X] [X] asking"},
+func TestLossDuringARecovery(t *testing.T) {
+	check(t, after(func(x *situation) Event { return Loss{x.m, x.f} }), []row{
+		{"a new hold forgets the last", given(holding, partner("X"), inquired, timeIsUp, noPartners, message("A@C", 8, 30)), "hold [KID TOP] []"},
+		{"a running one goes on", given(holding, partner("X"), inquired, message("A@C", 8, 30)), "[KID TOP X] [X] asking"},
+		{"a stranger is asked", given(message("X", 8, 30)), "hold [KID TOP X] [X]"},
 	})
 }
 
-func TestEnterOverdue(t *testing.T) {
-	check(t, enter(proxysub.Overdue), []row{
+func TestEndOfHold(t *testing.T) {
+	check(t, after(func(x *situation) Event { timeLeft(0)(x); return Tick{x.f} }), []row{
 		{"all neighbors are known", given(holding, holdOn), "release [KID TOP] [] timed"},
-		{"a partner has not answered", given(holding, partner("X"), asked), "release [KID TOP] [] expired timed"},
-		{"even if it was dismissed", given(holding, partner("X"), asked, dismissed("X")), "release [KID TOP] [] expired timed"},
-		{"unless it has denied", given(holding, partner("X"), asked, dismissed("X"), denied("X")), "release [KID TOP] [] timed"},
-		{"or was removed", given(holding, partner("X"), asked, dismissed("X"), gone("X")), "release [KID TOP] [] timed"},
-		{"or has a link", given(holding, partner("X"), asked, dismissed("X"), reported("X@C")), "release [KID TOP] [] timed"},
-		{"a restart finds held publications", given(), "drain [] [] timed"},
-		{"they are leaving already", given(overdue, queued), "nothing [KID TOP] []"},
+		{"a partner has not answered", given(holding, partner("X"), inquired), "release [KID TOP] [] expired timed"},
+		{"even if it was dismissed", given(holding, partner("X"), inquired, dismissed("X")), "release [KID TOP] [] expired timed"},
+		{"unless it has denied", given(holding, partner("X"), inquired, dismissed("X"), denied("X")), "release [KID TOP] [] timed"},
+		{"or was removed", given(holding, partner("X"), inquired, dismissed("X"), gone("X")), "release [KID TOP] [] timed"},
+		{"or has a link", given(holding, partner("X"), inquired, dismissed("X"), reported("X@C")), "release [KID TOP] [] timed"},
 	})
 }
 
-func TestEnterRecovered(t *testing.T) {
-	check(t, enter(""), []row{
-		{"an ordinary start", given(), "nothing [] []"},
+func TestStart(t *testing.T) {
+	check(t, after(func(x *situation) Event { return Started{x.s.Record(false), x.s.Original, x.f.Now} }), []row{
+		{"an ordinary start", given(), "[] []"},
+		{"a hold goes on", given(holding), "hold [] []"},
+		{"held publications leave first", given(holding, holdOn, timeIsUp), "[] [] timed"},
+		{"and so do those that may have waited for room", given(resumable), "[] [] timed"},
+		{"nothing has waited", given(overdue), "[] []"},
 	})
 }
 
