@@ -20,12 +20,16 @@ var (
 
 type callKey struct{}
 
-// Admit says that the sender of a request has logged in. Only then may a call outlast its opening request.
-// Like Bulk, it does nothing for a request that is not in pieces.
-func Admit(r *http.Request) {
-	if c, ok := r.Context().Value(callKey{}).(*call); ok {
-		c.change(func() { c.admitted = true })
+// Admit says that the sender of a request has logged in as a user. Only then may a call outlast its opening request. It reports
+// false if that user has MaxUserCalls already. Like Bulk, it does nothing for a request that is not in pieces.
+func Admit(r *http.Request, user string) bool {
+	c, ok := r.Context().Value(callKey{}).(*call)
+	if !ok {
+		return true
 	}
+	admitted := c.server.charge(c, user)
+	c.change(func() { c.admitted = admitted })
+	return admitted
 }
 
 // Bulk lets a long reply use more memory for fewer round trips.
@@ -38,6 +42,8 @@ func Bulk(r *http.Request) {
 // call is the server's side of one request. The handler uses it as the body and as the http.ResponseWriter.
 type call struct {
 	id     string
+	server *Server
+	user   *string // to whom the call is charged; the server's lock guards it
 	lease  clock.Timer
 	ctx    context.Context // of the handler
 	cancel context.CancelFunc

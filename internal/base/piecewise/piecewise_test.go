@@ -67,7 +67,7 @@ func (g *gateway) post(t *testing.T, body io.Reader) (reply []byte, trailer stri
 }
 
 func echo(w http.ResponseWriter, r *http.Request) {
-	Admit(r)
+	Admit(r, "ann")
 	w.Header().Set("Trailer", "Result")
 	if _, err := io.Copy(w, r.Body); err != nil {
 		panic(http.ErrAbortHandler)
@@ -110,7 +110,7 @@ func TestShortExchangeIsOneOrdinaryRequest(t *testing.T) {
 func TestLateCompressedReplyArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reply, _, err := newGateway(t, func(w http.ResponseWriter, r *http.Request) {
-			Admit(r)
+			Admit(r, "ann")
 			time.Sleep(time.Hour)
 			w.Header().Set("Content-Encoding", "gzip")
 			z := gzip.NewWriter(w)
@@ -197,6 +197,40 @@ func TestDrainLetsACallFinishAndRefusesTheNext(t *testing.T) {
 		}
 		if reply, _, _ := g.post(t, strings.NewReader("late")); !strings.Contains(string(reply), "the server is ending") {
 			t.Errorf("a later call got %q", reply)
+		}
+	})
+}
+
+func TestOneUserCannotTakeEveryCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, func(w http.ResponseWriter, r *http.Request) {
+			if !Admit(r, r.URL.Query().Get("user")) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+		})
+		opens := func(user string) bool {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/path?user="+user, nil)
+			r.Header.Set(Header, openWhole)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			g.server.ServeHTTP(w, r.WithContext(ctx))
+			return w.Code == http.StatusOK
+		}
+		opened := 0
+		for range maxCalls / 3 {
+			if opens("greedy") {
+				opened++
+			}
+		}
+		if opened != MaxUserCalls || !opens("other") {
+			t.Errorf("one user has opened %d calls, or another none", opened)
+		}
+		time.Sleep(2 * leaseTime)
+		if len(g.server.perUser) != 0 || !opens("greedy") {
+			t.Errorf("calls that have ended still count: %v", g.server.perUser)
 		}
 	})
 }

@@ -14,8 +14,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
-// maxCalls also counts those whose handler has ended, and whose reply has not been fetched.
-const maxCalls = 2048
+// The limits also count calls whose handler has ended, and whose reply has not been fetched.
+const (
+	maxCalls = 2048
+	// MaxUserCalls leaves most calls to other users, and half of the requests that the HTTP server runs at a time.
+	MaxUserCalls = 512
+)
 
 // Server runs a handler for the requests that have Header.
 type Server struct {
@@ -25,13 +29,14 @@ type Server struct {
 
 	mu       invariants.Mutex
 	calls    map[string]*call // nil after Close
+	perUser  map[string]int   // the admitted calls
 	drained  chan struct{}    // made by Drain, and closed when the last call ends
 	handlers sync.WaitGroup
 }
 
 // NewServer returns a server for next, which must call Admit. known is told of each request that belongs to an admitted call.
 func NewServer(next http.Handler, c clock.Clock, known func(*http.Request)) *Server {
-	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}}
+	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}, perUser: map[string]int{}}
 }
 
 // Drain refuses new calls, and waits until those in progress have ended or ctx is over. Their pieces still need the listener.
@@ -119,9 +124,24 @@ func (s *Server) start(c *call, r *http.Request) bool {
 	if s.calls == nil || s.drained != nil || len(s.calls) >= maxCalls {
 		return false
 	}
-	c.id, c.lease = rand.Text(), s.clock.AfterFunc(leaseTime, func() { s.forget(c) })
+	c.server, c.id, c.lease = s, rand.Text(), s.clock.AfterFunc(leaseTime, func() { s.forget(c) })
 	s.calls[c.id] = c
 	s.handlers.Go(func() { c.run(s.next, r) })
+	return true
+}
+
+// charge counts a call for its user until forget, unless the user has too many.
+func (s *Server) charge(c *call, user string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.calls[c.id] != c || c.user != nil { // it has ended, or is counted
+		return true
+	}
+	if s.perUser[user] >= MaxUserCalls {
+		return false
+	}
+	c.user = &user
+	s.perUser[user]++
 	return true
 }
 
@@ -132,6 +152,12 @@ func (s *Server) forget(c *call) {
 		close(s.drained)
 	}
 	delete(s.calls, c.id)
+	if c.user != nil {
+		if s.perUser[*c.user]--; s.perUser[*c.user] == 0 {
+			delete(s.perUser, *c.user)
+		}
+		c.user = nil
+	}
 	c.lease.Stop()
 	s.mu.Unlock()
 	c.breakOff()
