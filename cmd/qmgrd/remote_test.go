@@ -27,13 +27,17 @@ type remoteRig struct {
 	t          testing.TB
 	data, home string
 	https      string
+	program    string // in place of this build's qmgrd
 	link       *testnet.Link
 	env        []string      // added to that of each command
 	patience   time.Duration // for each command, if it needs more than usual
 }
 
-func newRemoteRig(t testing.TB) *remoteRig {
-	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir(), https: testnet.FreeAddr(t)}
+func newRemoteRig(t testing.TB) *remoteRig { return newRemoteRigOf(t, "") }
+
+// newRemoteRigOf runs the queue manager with another qmgrd program, unless that is blank.
+func newRemoteRigOf(t testing.TB, program string) *remoteRig {
+	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir(), https: testnet.FreeAddr(t), program: program}
 	t.Cleanup(func() { testnet.KillAll(r.data) })
 	r.link = testnet.NewLink(t, r.https)
 	r.write("password", remotePassword+"\n")
@@ -42,6 +46,7 @@ func newRemoteRig(t testing.TB) *remoteRig {
 		r.must("qmgrd user add QM1 "+user+" -g "+group, remotePassword+"\n")
 	}
 	r.must("qmgrd start QM1 --detach --http "+r.https, "")
+	r.program = ""
 	r.mqsc(guide.Find(t, "security.md", "GROUP('monitors') AUTHADD(CONNECT,INQ,DSP)"))
 	r.addContext("ops", r.link.Addr, "--user ops --password-file password")
 	return r
@@ -67,7 +72,7 @@ func (r *remoteRig) command(line string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, words[0]), words[1:]...)
 	if words[0] != "runmqsc" { // the other MQ programs are links to qmgrd
-		cmd.Path = filepath.Join(binDir, "qmgrd")
+		cmd.Path = cmp.Or(r.program, filepath.Join(binDir, "qmgrd"))
 	}
 	cmd.Dir = r.home
 	cmd.Env = append([]string{"HOME=" + r.home, "QMGRD_DATA=" + data, "QMGRD_LOOPBACK_ONLY=1", "TERM=xterm"}, r.env...)
@@ -219,6 +224,13 @@ var remoteCommands = []remoteCommand{
 	{line: "qmgrd browse QM ORDERS --decode", shows: "second"},
 	{line: "qmgrd get QM WORK", refill: true, shows: "work"},
 	{line: "qmgrd get QM WORK --count 2", refill: true, shows: "1 of 2 messages", code: 10},
+	{line: "qmgrd get QM WORK --text ORK", refill: true, shows: "work"},
+	{line: "qmgrd messages count QM ORDERS --json", shows: `"selected":2`},
+	{line: "qmgrd messages move QM WORK --to FLOW.OUT --all", refill: true, shows: "Moved 1 message"},
+	{line: "qmgrd messages retry QM WORK --all", refill: true, shows: "MQRC_DLH_ERROR", code: 10},
+	{line: "qmgrd messages delete QM WORK --text work", refill: true, shows: "Deleted 1 message"},
+	{line: "runmqsc QM", stdin: "MOVE QLOCAL(WORK) TOQLOCAL(FLOW.OUT) TYPE(ADD)\n", refill: true, shows: "AMQ8991I"},
+	{line: "qmgrd log QM", shows: "AMQ8003I", varies: `(?s)AMQ8003I.*`},
 	{line: "qmgrd put QM WORK --json", stdin: "a\nb\n", shows: "messageId", varies: `[0-9a-fA-F]{48}`},
 	{line: "qmgrd put QM CLOSED", stdin: "a\n", shows: "2051", code: 10},
 	{line: "qmgrd put QM WORK argument"},

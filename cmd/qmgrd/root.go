@@ -111,9 +111,11 @@ func newRoot(e *cli.Env) *cobra.Command {
 	return c
 }
 
+var addressFlags = []string{"connect", "channel", "url"}
+
 // pointToContexts adds a remedy if a command was given an address that it does not take.
 func pointToContexts(_ *cobra.Command, err error) error {
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains([]string{"connect", "url"}, unknown.GetSpecifiedName()) {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains(addressFlags, unknown.GetSpecifiedName()) {
 		return fmt.Errorf("%w; to reach another machine, see qmgrd help docs/remote.md", err)
 	}
 	return err

@@ -13,8 +13,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/authtest"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // addNginx adds the context @nginx, which passes through nginx with its default settings.
@@ -48,17 +50,20 @@ A MSF 8
 A FMT MQSTR
 S "grouped"
 A VER 2
+A MSI 4D32
 A GRP 4732
 A MSF 2
 A FMT MQSTR
 S "seg"
 A VER 2
+A MSI 4D32
 A GRP 4732
 A OFF 3
 A MSF 6
 A FMT MQSTR
 S "ment"
 A VER 2
+A MSI 4D33
 A GRP 00
 A OFF 0
 A MSF 0
@@ -72,10 +77,24 @@ S ""
 
 const everyKindPrinted = "plain\ngrouped\nseg\nment\n\xc1\xc2\xc3\n\njms\n"
 
+// everyKindDead is everyKind as dead letters for Q.
+func everyKindDead() string {
+	return regexp.MustCompile(`(A CCS \d+\n)?A FMT MQSTR\n`).ReplaceAllStringFunc(everyKind, func(lines string) string {
+		md := mqi.DefaultMD()
+		if md.Format, md.CodedCharSetID = mqi.MQFMT_STRING, 1208; strings.Contains(lines, "CCS 500") {
+			md.CodedCharSetID = 500
+		}
+		_, header := xmitq.Bury(&md, xmitq.DeadLetter{Reason: mqi.MQRC_PUT_INHIBITED, DestQName: "Q", DestQMgrName: "QM1"}, 1208)
+		return fmt.Sprintf("A CCS 1208\nA FMT MQDEAD\nX %X\n", header)
+	})
+}
+
 // messagingCommands run with every kind of message on Q, which a JMS message follows. left is what browse then prints.
 var messagingCommands = []struct {
 	line, stdin, shows, left string
 	code                     int
+	dead                     bool // the messages are on DLQ instead, as dead letters for Q
+	notAsClient              bool // it is refused with --connect
 }{
 	{line: "browse QM Q", shows: everyKindPrinted, left: everyKindPrinted},
 	{line: "browse QM Q --json", shows: `"msgFlags":8`, left: everyKindPrinted},
@@ -86,6 +105,27 @@ var messagingCommands = []struct {
 	{line: "get QM Q --file --count 4", shows: "plaingroupedsegment", left: "\xc1\xc2\xc3\n\njms\n"},
 	{line: "get QM Q --count 8", shows: everyKindPrinted, code: 10},
 	{line: "get QM Q --correlid 01", left: everyKindPrinted},
+	{line: "get QM Q --correlid 00", shows: everyKindPrinted},
+	{line: "get QM Q --msgid 4d32", shows: "seg\nment\n", left: "plain\ngrouped\n\xc1\xc2\xc3\n\njms\n"},
+	{line: "get QM Q --selector colour='red'", shows: "jms\n", left: strings.TrimSuffix(everyKindPrinted, "jms\n")},
+	{line: "browse QM Q --selector Root.MQMD.MsgFlags>0", shows: "grouped\nseg\nment\n", left: everyKindPrinted},
+	{line: "get QM Q --older-than 1d", left: everyKindPrinted},
+	{line: "get QM Q --newer-than 1d", shows: "jms\n", left: strings.TrimSuffix(everyKindPrinted, "jms\n")},
+	{line: "get QM Q --text E", shows: "grouped\nseg\nment\njms\n", left: "plain\n\xc1\xc2\xc3\n\n", notAsClient: true},
+	{line: "browse QM Q --text abc", shows: "\xc1\xc2\xc3\n", left: everyKindPrinted, notAsClient: true},
+	{line: "get QM DLQ --reason 2051 --json", shows: `"format":"MQDEAD"`, dead: true, notAsClient: true},
+	{line: "browse QM DLQ --destination Q --decode", shows: "grouped", dead: true, notAsClient: true},
+	{line: "messages count QM Q", shows: "7 messages on Q.\n", left: everyKindPrinted, notAsClient: true},
+	{line: "messages count QM DLQ --json", shows: `"reason":2051,"queue":"Q","qmgr":"QM1","count":7`, dead: true, notAsClient: true},
+	{line: "messages move QM Q --to DLQ --all", shows: "Moved 7 messages", notAsClient: true},
+	{line: "messages move QM Q --to DLQ --all --dry-run", shows: "Would move 7", left: everyKindPrinted, notAsClient: true},
+	{line: "messages move QM Q --to DLQ --msgid 4d32", shows: "Moved 2", left: "plain\ngrouped\n\xc1\xc2\xc3\n\njms\n", notAsClient: true},
+	{line: "messages retry QM DLQ --reason MQRC_PUT_INHIBITED --destination Q@QM1", shows: "Retried 7", left: everyKindPrinted, dead: true,
+		notAsClient: true},
+	{line: "messages retry QM DLQ --selector colour='red' --newer-than 1d", shows: "Retried 1", left: "jms\n", dead: true, notAsClient: true},
+	{line: "messages retry QM Q --all", shows: "7 failed", code: 10, left: everyKindPrinted, notAsClient: true},
+	{line: "messages delete QM Q --text abc", shows: "Deleted 1", left: "plain\ngrouped\nseg\nment\n\njms\n", notAsClient: true},
+	{line: "messages delete QM Q --correlid 00", shows: "Deleted 7", notAsClient: true},
 	{line: "get QM NONE", code: 10, left: everyKindPrinted},
 	{line: "put QM Q --json --priority 0 --persistent", stdin: "a\n\nb\n", shows: "messageId", left: everyKindPrinted + "a\n\nb\n"},
 	{line: "put QM Q --property JMSType=t --property n:int=1 a", left: everyKindPrinted + "a\n"},
@@ -110,6 +150,12 @@ func TestMessagingCommandsAgreeOverEveryTransport(t *testing.T) {
 	r.must("dmpmqmsg -m QM1 -f kinds -o Q", "")
 	r.must("qmgrd put QM1 Q jms --property JMSType=t --property colour=red", "")
 	r.must("dmpmqmsg -m QM1 -I Q -f all", "")
+	r.mqsc("DEFINE QLOCAL(DLQ)\nALTER QMGR DEADQ(DLQ)\nALTER QLOCAL(Q) PUT(DISABLED)")
+	r.write("kinds", everyKindDead())
+	r.must("dmpmqmsg -m QM1 -f kinds -o DLQ", "")
+	r.must("qmgrd publish QM1 to/q jms --property JMSType=t --property colour=red", "")
+	r.must("dmpmqmsg -m QM1 -I DLQ -f dead", "")
+	r.mqsc("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(Q) PUT(ENABLED)")
 	local := map[int]string{}
 	for _, way := range append(ways, "@gw", "@nginx") {
 		t.Run(way, func(t *testing.T) {
@@ -117,14 +163,20 @@ func TestMessagingCommandsAgreeOverEveryTransport(t *testing.T) {
 				r.addNginx(t)
 			}
 			for i, c := range messagingCommands {
-				r.must("dmpmqmsg -m QM1 -f all -o Q", "")
+				r.must("dmpmqmsg -m QM1 "+map[bool]string{false: "-f all -o Q", true: "-f dead -o DLQ"}[c.dead], "")
 				got := r.run("qmgrd "+strings.Replace(c.line, "QM", way, 1), c.stdin)
 				descriptors := r.must("qmgrd browse QM1 Q --json", "")
-				left := r.must("qmgrd get QM1 Q", "")
+				left, dead := r.must("qmgrd get QM1 Q", ""), r.must("qmgrd get QM1 DLQ --json", "")
+				if c.notAsClient && strings.Contains(way, "--connect") {
+					if got.code != 20 || !strings.Contains(got.stderr, "docs/remote.md") || strings.Count(descriptors+dead, "\n") != 7 {
+						t.Errorf("%s should be refused: %v", c.line, got)
+					}
+					continue
+				}
 				if got.code != c.code || !strings.Contains(got.stdout, c.shows) || left != c.left {
 					t.Errorf("%s: %.2000v\nleft %.200q", c.line, got, left)
 				}
-				seen := perRun.ReplaceAllString(got.stdout+descriptors, "")
+				seen := perRun.ReplaceAllString(got.stdout+descriptors+dead, "")
 				if way == "QM1" {
 					local[i] = seen
 				} else if seen != local[i] {
@@ -191,7 +243,7 @@ func TestReaderMayPauseForTwoMinutes(t *testing.T) {
 	all := numberedLines(60, 100_000) // more than the buffers hold
 	r.patience = 10 * time.Minute
 	var resume []func()
-	for i, way := range ways {
+	for i, way := range append(ways, "QM1 --text 0", "@ops --text 0") {
 		queue := fmt.Sprint("Q", i)
 		r.mqsc("DEFINE QLOCAL(" + queue + ")")
 		r.must("qmgrd put QM1 "+queue, all)

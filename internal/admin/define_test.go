@@ -186,7 +186,7 @@ func TestOtherObjects(t *testing.T) {
 		{cmd: "DEFINE COMMINFO(CI) TYPE(MULTICAST) PORT(99)", show: "DISPLAY COMMINFO(CI) PORT", want: "COMMINFO(CI) TYPE(MULTICAST) PORT(99)"},
 		{cmd: "DEFINE CFSTRUCT(APP1)", id: "AMQ8202E"},
 		{cmd: "DISPLAY CFSTATUS(*)", id: "AMQ8202E"},
-		{cmd: "MOVE QLOCAL(A)", id: "AMQ8200E"},
+		{cmd: "MOVE QLOCAL(NONE) TOQLOCAL(A)", id: "AMQ8147E"},
 		{cmd: "ARCHIVE LOG", id: "AMQ8200E"},
 		{cmd: "SET POLICY(A) SIGNALG(SHA256)", id: "AMQ8199E"},
 		{cmd: "REFRESH CLUSTER(X)", id: "AMQ8199E"},

@@ -2,6 +2,7 @@
 package dlq
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -14,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -31,9 +33,10 @@ const (
 )
 
 // deadHandler works through a dead-letter queue by a rule table. Each message is looked at with a browse; what a rule
-// does with it is one unit of work.
+// does with it is one unit of work. Those of a pass are committed in batches.
 type deadHandler struct {
 	c      *qmgr.Conn
+	batch  *batching.Batch
 	clock  clock.Clock
 	t      *Table
 	queue  string
@@ -85,9 +88,9 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 		return err
 	}
 	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, report: report,
-		state: map[mqi.Token]*deadState{}, departed: newHistory()}
+		state: map[mqi.Token]*deadState{}, departed: newHistory(), batch: batching.New(c, m.Clock())}
 	for {
-		if err := h.pass(ctx); err != nil {
+		if err := cmp.Or(h.pass(ctx), h.batch.Commit()); err != nil {
 			return err
 		}
 		more, err := h.wait(ctx)
@@ -97,8 +100,10 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 	}
 }
 
+// say reports in order, and only what is committed.
 func (h *deadHandler) say(outcome Outcome, format string, args ...any) {
-	h.report(outcome, fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	h.batch.Then(func() { h.report(outcome, text) })
 }
 
 // noteArrivals lists the queue before a pass changes it, so that a second, identical message is not taken for the return of the first.
@@ -148,7 +153,7 @@ func (h *deadHandler) pass(ctx context.Context) error {
 			h.state[token] = st
 		}
 		st.seen = true
-		if err := h.treat(ctx, d, st); err != nil {
+		if err := cmp.Or(h.treat(ctx, d, st), h.batch.Step()); err != nil {
 			return err
 		}
 	}
@@ -306,7 +311,7 @@ func (r *deadRule) target(d *deadMessage) (queue, qmgr string, ok bool) {
 // act takes the message under the cursor and puts it where the rule says, in one unit of work. The reason code says why
 // the message is still there; an error ends the handler.
 func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule, st *deadState) (mqi.RC, error) {
-	if _, err := mover.Get(ctx, h.c, h.in, removeUnderCursor); mover.Reason(err) == mqi.MQRC_NO_MSG_UNDER_CURSOR {
+	if err := h.remove(ctx); mover.Reason(err) == mqi.MQRC_NO_MSG_UNDER_CURSOR {
 		return 0, nil // somebody else took it
 	} else if err != nil {
 		return mover.Reason(err), nil
@@ -325,7 +330,7 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule, st *
 	} else {
 		h.c.DiscardOnCommit(discard.Event{Reason: discard.DeadLetterRule, Count: 1, Object: h.queue})
 	}
-	if err := h.c.Commit(ctx); err != nil {
+	if err := h.batch.Keep(len(d.body)); err != nil {
 		return 0, err
 	}
 	if ok && (r.action == deadRetry || r.noHeader) {
@@ -342,6 +347,14 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule, st *
 		h.say(Discarded, "message %X discarded by the rule at line %d", d.md.MsgID[:], r.line)
 	}
 	return 0, nil
+}
+
+// remove gets the message under the cursor.
+func (h *deadHandler) remove(ctx context.Context) error {
+	return h.batch.Try(ctx, func() error {
+		_, err := mover.Get(ctx, h.c, h.in, removeUnderCursor)
+		return err
+	})
 }
 
 func queueAt(queue, qmgr string) string {
@@ -361,7 +374,9 @@ func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queu
 	}
 	to := mover.Destination{Queue: queue, QMgr: qmgr}
 	c := &resolvingPutter{conn: h.c}
-	rc = mover.Reason(mover.Put1(ctx, c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}))
+	rc = mover.Reason(h.batch.Try(ctx, func() error {
+		return mover.Put1(ctx, c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context})
+	}))
 	return rc, unchanged && c.queue == h.base && c.qmgr == h.qmgr
 }
 

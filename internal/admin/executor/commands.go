@@ -27,6 +27,7 @@ func init() {
 		"ALTER QMGR":       (*Request).alterQmgr,
 		"CLEAR QLOCAL":     (*Request).clearQueue,
 		"CLEAR TOPICSTR":   (*Request).clearTopicStr,
+		"MOVE QLOCAL":      (*Request).moveQueue,
 		"PING QMGR":        (*Request).pingQmgr,
 		"REFRESH SECURITY": (*Request).refreshSecurity,
 		"REFRESH QMGR":     (*Request).refreshQmgr,

@@ -245,7 +245,7 @@ func (s *Scratch) intercept(x *Request) *attr.Reply {
 		}
 	}
 	switch {
-	case !s.outcome.Action, c.Verb == "CLEAR": // its handlers only count
+	case !s.outcome.Action, c.Verb == "CLEAR", c.Verb == "MOVE": // their handlers only check and count
 		return nil
 	case c.Verb == "RECOVER":
 		s.outcome.Discarded = s.depthOfStructure(c.Name)

@@ -38,7 +38,7 @@ var samples = []string{
 	"RESET CHANNEL(C) SEQNUM(1)", "RESET CLUSTER(X) ACTION(FORCEREMOVE) QMNAME(Y)", "RESET QMGR TYPE(STATISTICS)", "RESOLVE CHANNEL(C) ACTION(COMMIT)",
 	"RESUME QMGR CLUSTER(X)", "SUSPEND QMGR CLUSTER(X)", "START CHANNEL(C)", "START CHINIT", "START LISTENER(LI)", "START SERVICE(SV)",
 	"STOP CHANNEL(C)", "STOP CONN(0123456789ABCDEF)", "STOP LISTENER(LI)", "STOP SERVICE(SV)",
-	"CLEAR QLOCAL(L)", "CLEAR TOPICSTR('t/o') CLRTYPE(RETAINED)",
+	"DEFINE QLOCAL(L2)", "MOVE QLOCAL(L2) TOQLOCAL(L) TYPE(ADD)", "CLEAR QLOCAL(L)", "CLEAR TOPICSTR('t/o') CLRTYPE(RETAINED)",
 	"DELETE SUB(S)", "DELETE TOPIC(T)", "DELETE SERVICE(SV)", "DELETE PROCESS(P)", "DELETE NAMELIST(N)", "DELETE LISTENER(LI)", "DELETE COMMINFO(CI)",
 	"RESET CFSTRUCT(CF) ACTION(FAIL)", "RECOVER CFSTRUCT(CF) TYPE(PURGE)",
 	"DELETE CFSTRUCT(CF)", "DELETE AUTHINFO(AI)", "DELETE CHANNEL(C)", "DELETE POLICY(L)", "DELETE AUTHREC PROFILE('L') OBJTYPE(QUEUE) PRINCIPAL('joe')",
@@ -54,7 +54,9 @@ func formOf(t *testing.T, c *attr.Command) *mqi.CFMsg {
 	m := command(c.Spec.PCFNum)
 	if c.HasName {
 		id := map[string]int32{"CLUSTER": mqi.MQCA_CLUSTER_NAME, "TOPICSTR": mqi.MQCA_TOPIC_STRING}[c.Object]
-		if id == 0 {
+		if c.Verb == "MOVE" {
+			id = mqi.MQCACF_FROM_Q_NAME
+		} else if id == 0 {
 			id = nameID(string(c.Kind))
 		}
 		switch {
@@ -72,7 +74,7 @@ func formOf(t *testing.T, c *attr.Command) *mqi.CFMsg {
 	}
 	switch c.Kind {
 	case "QLOCAL", "QALIAS", "QREMOTE", "QMODEL", "QCLUSTER":
-		if c.Verb == "CLEAR" {
+		if c.Verb == "CLEAR" || c.Verb == "MOVE" {
 			break
 		}
 		m.Params = append(m.Params, typeParam(c.Kind, "Q")...)

@@ -61,6 +61,7 @@ var Commands = []Row{
 	row(Object, auth.Change, "ALTER "+objects),
 	row(Object, auth.Delete, "DELETE "+objects),
 	row(Object, auth.Clear, "CLEAR QLOCAL"),
+	row(Object, auth.Browse|auth.Get, "MOVE QLOCAL"), // the handler checks the target
 	row(Object, auth.Control, "START|STOP CHANNEL|LISTENER|SERVICE", "PING|PURGE CHANNEL"),
 	row(Object, auth.ControlX, "RESET|RESOLVE CHANNEL"),
 	row(Listed, auth.Display, "DISPLAY "+objects, "DISPLAY QUEUE|QSTATUS|LSSTATUS|SVSTATUS|SUB|SBSTATUS"),

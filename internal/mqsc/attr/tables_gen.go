@@ -1784,36 +1784,46 @@ var enum274 = []EnumVal{
 }
 
 var enum275 = []EnumVal{
+	{Word: "PRIVATE", Const: "MQQSGD_PRIVATE", Num: mqi.MQQSGD_PRIVATE, HasNum: true},
+	{Word: "SHARED", Const: "MQQSGD_SHARED", Num: mqi.MQQSGD_SHARED, HasNum: true},
+}
+
+var enum276 = []EnumVal{
+	{Word: "MOVE", Const: "MQIACF_MOVE_TYPE_MOVE", Num: mqi.MQIACF_MOVE_TYPE_MOVE, HasNum: true},
+	{Word: "ADD", Const: "MQIACF_MOVE_TYPE_ADD", Num: mqi.MQIACF_MOVE_TYPE_ADD, HasNum: true},
+}
+
+var enum277 = []EnumVal{
 	{Word: "COMMIT", Const: "MQIDO_COMMIT", Num: mqi.MQIDO_COMMIT, HasNum: true},
 	{Word: "BACKOUT", Const: "MQIDO_BACKOUT", Num: mqi.MQIDO_BACKOUT, HasNum: true},
 }
 
-var enum276 = []EnumVal{
+var enum278 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 	{Word: "TERMINATE", Const: "MQMODE_TERMINATE", Num: mqi.MQMODE_TERMINATE, HasNum: true},
 }
 
-var enum277 = []EnumVal{
+var enum279 = []EnumVal{
 	{Word: "STOPPED", Const: "MQCHS_STOPPED", Num: mqi.MQCHS_STOPPED, HasNum: true},
 	{Word: "INACTIVE", Const: "MQCHS_INACTIVE", Num: mqi.MQCHS_INACTIVE, HasNum: true},
 }
 
-var enum278 = []EnumVal{
+var enum280 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REFRESH_REPOSITORY_NO", Num: mqi.MQCFO_REFRESH_REPOSITORY_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REFRESH_REPOSITORY_YES", Num: mqi.MQCFO_REFRESH_REPOSITORY_YES, HasNum: true},
 }
 
-var enum279 = []EnumVal{
+var enum281 = []EnumVal{
 	{Word: "NORMAL", Const: "MQPO_NO", Num: mqi.MQPO_NO, HasNum: true},
 	{Word: "PURGE", Const: "MQPO_YES", Num: mqi.MQPO_YES, HasNum: true},
 }
 
-var enum280 = []EnumVal{
+var enum282 = []EnumVal{
 	{Word: "FAIL", Const: "MQACT_FAIL", Num: mqi.MQACT_FAIL, HasNum: true},
 }
 
-var enum281 = []EnumVal{
+var enum283 = []EnumVal{
 	{Word: "ALL", Const: "MQOT_ALL", Num: mqi.MQOT_ALL, HasNum: true},
 	{Word: "AUTHINFO", Const: "MQOT_AUTH_INFO", Num: mqi.MQOT_AUTH_INFO, HasNum: true},
 	{Word: "AUTHREC", Const: "MQOT_AUTH_REC", Num: mqi.MQOT_AUTH_REC, HasNum: true},
@@ -1835,30 +1845,30 @@ var enum281 = []EnumVal{
 	{Word: "TOPIC", Const: "MQOT_TOPIC", Num: mqi.MQOT_TOPIC, HasNum: true},
 }
 
-var enum282 = []EnumVal{
+var enum284 = []EnumVal{
 	{Word: "CONFIGEV", Const: "MQRT_CONFIGURATION", Num: mqi.MQRT_CONFIGURATION, HasNum: true},
 	{Word: "EXPIRY", Const: "MQRT_EXPIRY", Num: mqi.MQRT_EXPIRY, HasNum: true},
 	{Word: "NSPROC", Const: "MQRT_NSPROC", Num: mqi.MQRT_NSPROC, HasNum: true},
 	{Word: "PROXYSUB", Const: "MQRT_PROXYSUB", Num: mqi.MQRT_PROXYSUB, HasNum: true},
 }
 
-var enum283 = []EnumVal{
+var enum285 = []EnumVal{
 	{Word: "AUTHSERV", Const: "MQSECTYPE_AUTHSERV", Num: mqi.MQSECTYPE_AUTHSERV, HasNum: true},
 	{Word: "CLASSES", Const: "MQSECTYPE_CLASSES", Num: mqi.MQSECTYPE_CLASSES, HasNum: true},
 	{Word: "CONNAUTH", Const: "MQSECTYPE_CONNAUTH", Num: mqi.MQSECTYPE_CONNAUTH, HasNum: true},
 	{Word: "SSL", Const: "MQSECTYPE_SSL", Num: mqi.MQSECTYPE_SSL, HasNum: true},
 }
 
-var enum284 = []EnumVal{
+var enum286 = []EnumVal{
 	{Word: "FORCEREMOVE", Const: "MQACT_FORCE_REMOVE", Num: mqi.MQACT_FORCE_REMOVE, HasNum: true},
 }
 
-var enum285 = []EnumVal{
+var enum287 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REMOVE_QUEUES_NO", Num: mqi.MQCFO_REMOVE_QUEUES_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REMOVE_QUEUES_YES", Num: mqi.MQCFO_REMOVE_QUEUES_YES, HasNum: true},
 }
 
-var enum286 = []EnumVal{
+var enum288 = []EnumVal{
 	{Word: "ADVANCELOG", Const: "MQACT_ADVANCE_LOG", Num: mqi.MQACT_ADVANCE_LOG, HasNum: true},
 	{Word: "STATISTICS", Const: "MQACT_COLLECT_STATISTICS", Num: mqi.MQACT_COLLECT_STATISTICS, HasNum: true},
 	{Word: "PUBSUB", Const: "MQACT_PUBSUB", Num: mqi.MQACT_PUBSUB, HasNum: true},
@@ -1866,12 +1876,12 @@ var enum286 = []EnumVal{
 	{Word: "REDUCELOG", Const: "MQACT_REDUCE_LOG", Num: mqi.MQACT_REDUCE_LOG, HasNum: true},
 }
 
-var enum287 = []EnumVal{
+var enum289 = []EnumVal{
 	{Word: "DB2", Const: "MQQMFAC_DB2", Num: mqi.MQQMFAC_DB2, HasNum: true},
 	{Word: "IMSBRIDGE", Const: "MQQMFAC_IMS_BRIDGE", Num: mqi.MQQMFAC_IMS_BRIDGE, HasNum: true},
 }
 
-var enum288 = []EnumVal{
+var enum290 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 }
@@ -1937,27 +1947,28 @@ var schemas = [...]Schema{
 	{Kind: "RESOLVE AGGR", Attrs: attrs56},
 	{Kind: "*", Attrs: attrs57},
 	{Kind: "CLEAR TOPICSTR", Attrs: attrs58},
-	{Kind: "PING CHANNEL", Attrs: attrs59},
-	{Kind: "RESET CHANNEL", Attrs: attrs60},
-	{Kind: "RESOLVE CHANNEL", Attrs: attrs61},
-	{Kind: "STOP CHANNEL", Attrs: attrs62},
-	{Kind: "PURGE CHANNEL", Attrs: attrs63},
-	{Kind: "STOP CONN", Attrs: attrs64},
-	{Kind: "START CHINIT", Attrs: attrs65},
-	{Kind: "START LISTENER", Attrs: attrs66},
-	{Kind: "STOP LISTENER", Attrs: attrs67},
-	{Kind: "REFRESH CLUSTER", Attrs: attrs68},
-	{Kind: "RECOVER CFSTRUCT", Attrs: attrs69},
-	{Kind: "RESET CFSTRUCT", Attrs: attrs70},
-	{Kind: "REFRESH QMGR", Attrs: attrs71},
-	{Kind: "REFRESH SECURITY", Attrs: attrs72},
-	{Kind: "RESET CLUSTER", Attrs: attrs73},
-	{Kind: "RESET QMGR", Attrs: attrs74},
-	{Kind: "RESUME QMGR", Attrs: attrs75},
-	{Kind: "SUSPEND QMGR", Attrs: attrs76},
-	{Kind: "DELETE SUB", Attrs: attrs77},
-	{Kind: "ALTER SUB", Attrs: attrs78},
-	{Kind: "DISPLAY CFSTATUS", Attrs: attrs79},
+	{Kind: "MOVE QLOCAL", Attrs: attrs59},
+	{Kind: "PING CHANNEL", Attrs: attrs60},
+	{Kind: "RESET CHANNEL", Attrs: attrs61},
+	{Kind: "RESOLVE CHANNEL", Attrs: attrs62},
+	{Kind: "STOP CHANNEL", Attrs: attrs63},
+	{Kind: "PURGE CHANNEL", Attrs: attrs64},
+	{Kind: "STOP CONN", Attrs: attrs65},
+	{Kind: "START CHINIT", Attrs: attrs66},
+	{Kind: "START LISTENER", Attrs: attrs67},
+	{Kind: "STOP LISTENER", Attrs: attrs68},
+	{Kind: "REFRESH CLUSTER", Attrs: attrs69},
+	{Kind: "RECOVER CFSTRUCT", Attrs: attrs70},
+	{Kind: "RESET CFSTRUCT", Attrs: attrs71},
+	{Kind: "REFRESH QMGR", Attrs: attrs72},
+	{Kind: "REFRESH SECURITY", Attrs: attrs73},
+	{Kind: "RESET CLUSTER", Attrs: attrs74},
+	{Kind: "RESET QMGR", Attrs: attrs75},
+	{Kind: "RESUME QMGR", Attrs: attrs76},
+	{Kind: "SUSPEND QMGR", Attrs: attrs77},
+	{Kind: "DELETE SUB", Attrs: attrs78},
+	{Kind: "ALTER SUB", Attrs: attrs79},
+	{Kind: "DISPLAY CFSTATUS", Attrs: attrs80},
 }
 
 // QLOCAL
@@ -3795,134 +3806,141 @@ var attrs58 = []Attr{
 	{Name: "TOPICSTR", Type: TString, MaxLen: 10240, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
 }
 
-// PING CHANNEL
+// MOVE QLOCAL
 var attrs59 = []Attr{
+	{Name: "QSGDISP", Type: TEnum, Doc: "disposition that the source queue must have", Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP},
+	{Name: "TOQLOCAL", Type: TName, Doc: "local queue that receives the messages", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_TO_Q_NAME", ID: mqi.MQCACF_TO_Q_NAME, Required: true},
+	{Name: "TYPE", Type: TEnum, Doc: "MOVE needs an empty target, and ADD does not", Default: "MOVE", Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MOVE_TYPE", ID: mqi.MQIACF_MOVE_TYPE},
+}
+
+// PING CHANNEL
+var attrs60 = []Attr{
 	{Name: "DATALEN", Type: TInt, Doc: "length of the test data", Default: "64", Min: 16, Max: 32768, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_DATA_COUNT", ID: mqi.MQIACH_DATA_COUNT},
 }
 
 // RESET CHANNEL
-var attrs60 = []Attr{
+var attrs61 = []Attr{
 	{Name: "SEQNUM", Type: TInt, Default: "1", Min: 1, Max: 999999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_MSG_SEQUENCE_NUMBER", ID: mqi.MQIACH_MSG_SEQUENCE_NUMBER},
 }
 
 // RESOLVE CHANNEL
-var attrs61 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
+var attrs62 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
 }
 
 // STOP CHANNEL
-var attrs62 = []Attr{
+var attrs63 = []Attr{
 	{Name: "CLIENTID", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CLIENT_ID", ID: mqi.MQCACH_CLIENT_ID},
 	{Name: "CONNAME", Type: TString, MaxLen: 264, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
+	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
 }
 
 // PURGE CHANNEL
-var attrs63 = []Attr{
+var attrs64 = []Attr{
 	{Name: "CLIENTID", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CLIENT_ID", ID: mqi.MQCACH_CLIENT_ID},
 }
 
 // STOP CONN
-var attrs64 = []Attr{
+var attrs65 = []Attr{
 	{Name: "CONN", Type: THex, MaxLen: 16, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID, Positional: true, Required: true},
 	{Name: "EXTCONN", Type: THex, MaxLen: 32, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID},
 }
 
 // START CHINIT
-var attrs65 = []Attr{
+var attrs66 = []Attr{
 	{Name: "ENVPARM", Type: TString, MaxLen: 100, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 	{Name: "INITQ", Type: TName, Default: "SYSTEM.CHANNEL.INITQ", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_INITIATION_Q_NAME", ID: mqi.MQCA_INITIATION_Q_NAME},
 }
 
 // START LISTENER
-var attrs66 = []Attr{
+var attrs67 = []Attr{
 	{Name: "IPADDR", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_IP_ADDRESS", ID: mqi.MQCACH_IP_ADDRESS},
 	{Name: "LUNAME", Type: TString, MaxLen: 8, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_LU_NAME", ID: mqi.MQCACH_LU_NAME, ZOS: true},
 	{Name: "PORT", Type: TInt, Max: 65535, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_PORT_NUMBER", ID: mqi.MQIACH_PORT_NUMBER},
 }
 
 // STOP LISTENER
-var attrs67 = []Attr{
+var attrs68 = []Attr{
 	{Name: "IPADDR", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_IP_ADDRESS", ID: mqi.MQCACH_IP_ADDRESS},
 	{Name: "PORT", Type: TInt, Max: 65535, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_PORT_NUMBER", ID: mqi.MQIACH_PORT_NUMBER},
 }
 
 // REFRESH CLUSTER
-var attrs68 = []Attr{
+var attrs69 = []Attr{
 	{Name: "CLUSTER", Type: TName, Doc: "cluster, or * for all", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
+	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum280, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
 }
 
 // RECOVER CFSTRUCT
-var attrs69 = []Attr{
-	{Name: "TYPE", Type: TEnum, Doc: "PURGE also discards persistent messages", Default: "NORMAL", Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+var attrs70 = []Attr{
+	{Name: "TYPE", Type: TEnum, Doc: "PURGE also discards persistent messages", Default: "NORMAL", Enum: enum281, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
 }
 
 // RESET CFSTRUCT
-var attrs70 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum280, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
+var attrs71 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum282, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
 }
 
 // REFRESH QMGR
-var attrs71 = []Attr{
+var attrs72 = []Attr{
 	{Name: "INCLINT", Type: TInt, Doc: "minutes", Default: "0", Max: 999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_INTERVAL", ID: mqi.MQIACF_REFRESH_INTERVAL},
 	{Name: "NAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_OBJECT_NAME", ID: mqi.MQCACF_OBJECT_NAME, Generic: true},
-	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum281, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
-	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum282, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
+	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum283, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum284, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
 }
 
 // REFRESH SECURITY
-var attrs72 = []Attr{
-	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum283, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
+var attrs73 = []Attr{
+	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum285, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
 }
 
 // RESET CLUSTER
-var attrs73 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum284, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+var attrs74 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum286, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true},
 	{Name: "QMID", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum285, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
+	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
 }
 
 // RESET QMGR
-var attrs74 = []Attr{
+var attrs75 = []Attr{
 	{Name: "CHILD", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CHILD", ID: mqi.MQCA_CHILD},
 	{Name: "PARENT", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_PARENT", ID: mqi.MQCA_PARENT},
-	{Name: "TYPE", Type: TEnum, Enum: enum286, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum288, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 }
 
 // RESUME QMGR
-var attrs75 = []Attr{
+var attrs76 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum289, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 }
 
 // SUSPEND QMGR
-var attrs76 = []Attr{
+var attrs77 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum287, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum289, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum288, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum290, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 }
 
 // DELETE SUB
-var attrs77 = []Attr{
-	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
-}
-
-// ALTER SUB
 var attrs78 = []Attr{
 	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 }
 
-// DISPLAY CFSTATUS
+// ALTER SUB
 var attrs79 = []Attr{
+	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
+}
+
+// DISPLAY CFSTATUS
+var attrs80 = []Attr{
 	{Name: "SMDS", Type: TName, MaxLen: 4, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_CF_SMDS", ID: mqi.MQCACF_CF_SMDS, Generic: true, ZOS: true},
 }
 
@@ -4061,7 +4079,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "TRACE", NeedName: NameOptional, Priority: 3, Optional: []string{"CLASS", "CMDSCOPE", "COMMENT", "DEST", "DETAIL", "RMID", "TNO", "USERID"}},
 	{Verb: "DISPLAY", Object: "USAGE", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "PSID", "TYPE"}, PCF: "MQCMD_INQUIRE_USAGE", PCFNum: mqi.MQCMD_INQUIRE_USAGE},
 	{Verb: "END", Object: "", NeedName: NameNone, Priority: 1},
-	{Verb: "MOVE", Object: "QLOCAL", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "QSGDISP", "TOQLOCAL", "TYPE"}, PCF: "MQCMD_MOVE_Q", PCFNum: mqi.MQCMD_MOVE_Q},
+	{Verb: "MOVE", Object: "QLOCAL", NeedName: NameRequired, Priority: 2, Required: []string{"TOQLOCAL"}, Optional: []string{"CMDSCOPE", "QSGDISP", "TOQLOCAL", "TYPE"}, Success: "AMQ8991I", PCF: "MQCMD_MOVE_Q", PCFNum: mqi.MQCMD_MOVE_Q},
 	{Verb: "PING", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLDISP", "CMDSCOPE", "DATALEN"}, Success: "AMQ8020I", PCF: "MQCMD_PING_CHANNEL", PCFNum: mqi.MQCMD_PING_CHANNEL},
 	{Verb: "PING", Object: "QMGR", NeedName: NameNone, Priority: 1, Success: "AMQ8415I", PCF: "MQCMD_PING_Q_MGR", PCFNum: mqi.MQCMD_PING_Q_MGR},
 	{Verb: "PURGE", Object: "CHANNEL", NeedName: NameRequired, Priority: 2, Required: []string{"CHLTYPE"}, Optional: []string{"CHLTYPE", "CLIENTID"}, Success: "AMQ8017I", PCF: "MQCMD_PURGE_CHANNEL", PCFNum: mqi.MQCMD_PURGE_CHANNEL},
@@ -4403,6 +4421,8 @@ var messages = [...]messageRow{
 	{"AMQ8987I", "Flow note: %1"},
 	{"AMQ8988W", "%1 is stored but has no effect: %2."},
 	{"AMQ8989W", "The option %1 is ignored: %2."},
+	{"AMQ8991I", "Messages moved from %1 to %2: %3."},
+	{"AMQ8992E", "The move from %1 has stopped. Messages moved: %2. Cause: %3"},
 	{"AMQ8994W", "WILDCARD(BLOCK) of topic %1 applies at once. These existing subscriptions no longer get its publications: %2."},
 	{"AMQ8995W", "Security warning: %1"},
 	{"AMQ8996E", "The security refresh failed: %1"},

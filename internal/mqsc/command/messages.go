@@ -47,4 +47,5 @@ const (
 	MsgNoClusQmgr       = "AMQ8934I"
 	MsgNoServiceStatus  = "AMQ8935I"
 	MsgNoListenerStatus = "AMQ8936I"
+	MsgMoveStopped      = "AMQ8992E" // queue, number of messages, cause
 )

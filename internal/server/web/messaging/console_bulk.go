@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
+	"github.com/qmgrd/qmgrd/internal/admin/move"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -39,7 +40,7 @@ type bulkRequest struct {
 }
 
 // bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
-// that is cut off leaves every message in exactly one place, and a failure raises no backout count.
+// that is cut off leaves every message in exactly one place, and a failure raises no backout count. The units share syncs.
 type bulk struct {
 	*messageCursor
 	bulkRequest
@@ -47,8 +48,8 @@ type bulk struct {
 	s        *Service
 	matches  mark                        // of a count
 	groups   map[api.DeadLetterCount]int // likewise; the keys have no Count
-	toXmitQ  bool                        // the destination of a move is a transmission queue, which needs an MQXQH
-	toRemote bool                        // it is on another queue manager, so the put adds an MQXQH
+	batch    *batching.Batch
+	route    move.Route
 	out      *exchange.Lines
 	reported time.Time
 }
@@ -62,7 +63,7 @@ type bulkAction struct {
 	apply     func(b *bulk, ctx context.Context, m console.Message) error
 }
 
-const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT
+const removing = move.OpenOptions
 
 var bulkActions = map[string]bulkAction{
 	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
@@ -109,34 +110,12 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 	return req, err
 }
 
-// checkDestination refuses a move that would discard messages, or meet them again.
-func (b *bulk) checkDestination(ctx context.Context, from string) error {
-	m, to := b.s.opt.Manager, b.To
-	if m.IsModel(to) {
-		return mqi.Wrap("MQOPEN", to, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
+// problemOf gives a refused move its HTTP status.
+func problemOf(err error) error {
+	if refusal, ok := errors.AsType[move.Refusal](err); ok {
+		return exchange.Refuse("MQWB9104E", "%v", refusal)
 	}
-	source, err := b.resolve(ctx, from, mqi.MQOO_BROWSE)
-	if err != nil {
-		return err
-	}
-	target, err := b.resolve(ctx, to, mqi.MQOO_OUTPUT)
-	named := m.TraceName("", to) // before a cluster chooses an instance, which may differ for each message
-	switch {
-	case err != nil:
-		return err
-	case target.ResolvedType == mqi.MQOT_TOPIC:
-		return exchange.Refuse("MQWB9104E", "%s is an alias of a topic, which discards messages that have no subscriber; name a queue",
-			exchange.Clip(to))
-	case target.ResolvedQName == source.ResolvedQName && target.ResolvedQMgrName == source.ResolvedQMgrName,
-		named.QName == source.ResolvedQName && (named.QMgrName == "" || named.QMgrName == m.Name()):
-		return exchange.Refuse("MQWB9104E", "%s leads to the queue that holds the messages; name another queue", exchange.Clip(to))
-	}
-	b.toRemote = target.UnknownDestCount > 0
-	if q := m.Lookup(qmgr.ClassQueue, target.ResolvedQName); q != nil && !b.toRemote {
-		d := q.Def()
-		b.toXmitQ = d != nil && d.Get("USAGE") == "XMITQ"
-	}
-	return nil
+	return err
 }
 
 func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) error {
@@ -150,7 +129,7 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	}
 	defer x.close()
 	req, err := s.readBulkRequest(r, name)
-	b := &bulk{messageCursor: x, bulkRequest: req, s: s, groups: map[api.DeadLetterCount]int{}}
+	b := &bulk{messageCursor: x, bulkRequest: req, s: s, batch: batching.New(x.c, s.opt.Clock), groups: map[api.DeadLetterCount]int{}}
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
 	}
@@ -158,7 +137,8 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		action.size = mqi.MQDLH_LENGTH_1
 	}
 	if err == nil && req.To != "" {
-		err = b.checkDestination(r.Context(), r.URL.Query().Get("queue"))
+		b.route = move.Route{Conn: x.c, Source: x.h, Batch: b.batch, To: req.To}
+		err = problemOf(b.route.Check(r.Context(), s.opt.Manager, x.session.queue))
 	}
 	if err != nil {
 		return err
@@ -171,6 +151,9 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		err = b.eachCounted(r.Context(), action)
 	} else {
 		err = b.eachChosen(r.Context(), action)
+	}
+	if failure := b.batch.Commit(); failure != nil {
+		b.Done, b.Failed, b.Problem, err = b.Done-b.batch.Failed(), b.Failed+b.batch.Failed(), failure.Error(), failure
 	}
 	if err == nil {
 		x.end(r.Context())
@@ -298,8 +281,14 @@ func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message
 // advance counts a message, and reports the progress from time to time.
 func (b *bulk) advance(ctx context.Context) error {
 	b.Examined++
+	if err := b.batch.Step(); err != nil {
+		return err
+	}
 	if now := b.s.opt.Clock.Now(); now.Sub(b.reported) >= progressInterval {
 		b.reported = now
+		if err := b.batch.Commit(); err != nil { // the reader may be slow, and must see only what is committed
+			return err
+		}
 		return cmp.Or(ctx.Err(), b.out.Encode(b.Totals), b.out.Flush())
 	}
 	return ctx.Err()
@@ -348,31 +337,21 @@ func (b *bulk) download(ctx context.Context, _ console.Message) error {
 }
 
 func (b *bulk) delete(ctx context.Context, _ console.Message) error {
-	md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG)
-	if _, _, err := b.c.Get(ctx, b.h, md, gmo, 0); getFailed(err) {
+	err := b.batch.Try(ctx, func() error {
+		md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG)
+		_, _, err := b.c.Get(ctx, b.h, md, gmo, 0)
+		return err
+	})
+	if getFailed(err) {
 		return err
 	}
-	return nil
+	return b.batch.Keep(0)
 }
 
 func (b *bulk) move(ctx context.Context, m console.Message) error {
-	switch hasXQH := m.Format == mqi.MQFMT_XMIT_Q_HEADER; {
-	case b.toXmitQ && !hasXQH:
-		return exchange.Refuse("MQWB9104E", "%s is a transmission queue, and the message has no MQXQH; move it to a remote queue",
-			exchange.Clip(b.To))
-	case b.toRemote && hasXQH:
-		return exchange.Refuse("MQWB9104E", "%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue",
-			exchange.Clip(b.To))
-	}
-	b.room.Release()
-	got, err := mover.Get(ctx, b.c, b.h, mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING})
-	if err != nil {
-		return err
-	}
-	if err := mover.Put1(ctx, b.c, mover.Destination{Queue: b.To}, got.MD, got.Data, mover.PutOptions{ContextOf: int32(b.h)}); err != nil {
-		return err
-	}
-	return b.c.Commit(ctx)
+	return problemOf(b.route.One(ctx, m.Format))
 }
 
-func (b *bulk) retry(ctx context.Context, _ console.Message) error { return dlq.Retry(ctx, b.c, b.h) }
+func (b *bulk) retry(ctx context.Context, _ console.Message) error {
+	return dlq.RetryInBatch(ctx, b.c, b.h, b.batch)
+}

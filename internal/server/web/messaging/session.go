@@ -80,17 +80,6 @@ func (x *session) open(ctx context.Context, selector string, options int32) (err
 // end ends the connection in order (MQDISC), when everything in its unit of work is committed.
 func (x *session) end(ctx context.Context) { _ = x.c.Disconnect(ctx) }
 
-// resolve opens a name and closes it again, to find the local queue or the topic that it leads to.
-func (x *session) resolve(ctx context.Context, name string, options int32) (mqi.OD, error) {
-	od := mqi.DefaultOD()
-	od.Version, od.ObjectName = 4, name
-	h, err := x.c.Open(ctx, &od, options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_FAIL_IF_QUIESCING)
-	if err != nil {
-		return od, err
-	}
-	return od, x.c.Close(ctx, h, mqi.MQCO_NONE)
-}
-
 // cause explains err, a failure to read the request's body: a broken connection ends those reads, and has a reason code.
 func (x *session) cause(call, object string, err error) error {
 	select {
