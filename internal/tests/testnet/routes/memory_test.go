@@ -80,6 +80,7 @@ func waitForMemory(t *testing.T, persistence mq.Persistence) {
 	b.WaitFor("DISPLAY CHSTATUS(C.B)", "STATUS(PAUSED)")
 	b.WaitDepth("DELAYED", count+1)
 	time.Sleep(4 * time.Second) // longer than the retries of the channel, the flow and the publications
+	targets = append(targets, "COPIED")
 	for _, queue := range targets {
 		if depth := b.Depth(queue); depth != 1 && queue != "DELAYED" {
 			t.Errorf("%s has grown to %d messages during the alarm", queue, depth)
