@@ -355,7 +355,11 @@ func (p *parser) checkCast(c *castExpr) {
 	default:
 		err = fail(0, "FORMAT is for CAST between CHARACTER and numbers, dates or times, not for %s", kind)
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+	case strings.HasSuffix(err.Error(), unclosedQuote):
+		p.mistaken(format.Pos, err.Error())
+	default: // IBM's product may accept it
 		p.cannotRun(format.Pos, err.Error())
 	}
 }

@@ -26,6 +26,8 @@ const (
 	timeLetters = "HhKkamsSzZ"
 )
 
+const unclosedQuote = "has an unclosed quote"
+
 var shorthands = map[byte]string{'I': "yyyy-MM-dd'T'HH:mm:ss.SSSZZZ", 'T': "HH:mm:ss.SSSZZZ"}
 
 func splitPattern(p string) ([]patternToken, error) {
@@ -39,7 +41,7 @@ func splitPattern(p string) ([]patternToken, error) {
 		case c == '\'':
 			text, n, ok := quotedText(p[i:])
 			if !ok {
-				return nil, fail(0, "FORMAT %s has an unclosed quote", char(p))
+				return nil, fail(0, "FORMAT %s %s", char(p), unclosedQuote)
 			}
 			out = append(out, patternToken{text: text})
 			i += n

@@ -43,6 +43,13 @@ func (p *parser) cannotRun(at Pos, text string) {
 	}
 }
 
+// mistaken reports a statement that is wrong in any dialect, and fails only if it runs. That is a warning even without Options.Lenient.
+func (p *parser) mistaken(at Pos, text string) {
+	defer func(lenient bool) { p.lenient = lenient }(p.lenient)
+	p.lenient = true
+	p.cannotRun(at, text)
+}
+
 // record adds an error to the program and to the routine or module being compiled.
 func (p *parser) record(kind FaultKind, at Pos, text string) {
 	f := &Fault{File: p.file.name, Pos: at, Text: text, Kind: kind, order: p.file.id}

@@ -68,6 +68,7 @@ func (p *Problems) addModuleFaults(f *file) {
 	for _, m := range f.project.link().Modules() {
 		if m.File() == f.name && !m.Database {
 			p.addFaults(m.Faults(), false)
+			p.addFaults(m.Warnings(), true)
 		}
 	}
 }

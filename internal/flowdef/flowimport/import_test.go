@@ -229,6 +229,23 @@ func TestFlowThatBuildsADFDLBodyIsLeftOut(t *testing.T) {
 	wantAll(t, r.Script(), "Flow F was left out")
 }
 
+func TestMistakenFormatIsOnlyAWarning(t *testing.T) {
+	inFolder(t, tree{"F.msgflow": flowXML(input, compute),
+		"m.esql": module("SET Environment.day = CAST(CURRENT_DATE AS CHAR FORMAT 'yyyy-MM-dd''Z');")})
+	r, err := Import(".")
+	must(t, err)
+	wantAll(t, r.Problems, "has an unclosed quote")
+	wantAll(t, r.Script(), "START FLOW('F')")
+	for _, path := range []string{".", "m.esql"} {
+		problems, _, err := Check(path)
+		must(t, err)
+		wantAll(t, problems, "has an unclosed quote")
+		if problems.Errors() > 0 {
+			t.Errorf("%s: %v", path, problems)
+		}
+	}
+}
+
 func TestArchiveLimits(t *testing.T) {
 	nested := zipped(t, application)
 	for range maxArchiveDepth {
