@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Folding turns any number of sibling branches into a few rows, in bounded memory.
@@ -113,8 +114,12 @@ func (f *folder) joinCrowds() {
 	}
 	var kept []*family
 	for _, m := range f.families {
-		switch c := crowds[m.largest[0].likeInShape()]; {
-		case c.applications <= maxApart, m.rank()/m.applications() > outlierFactor*max(c.rank/c.applications, 1):
+		like, apart := m.largest[0].likeInShape(), int64(maxApart)
+		if hasOneTopic := !strings.Contains(like.shape, "+"); hasOneTopic { // its own row would say nothing but its name
+			apart = min(apart, int64(f.keep))
+		}
+		switch c := crowds[like]; {
+		case c.applications <= apart, m.rank()/m.applications() > outlierFactor*max(c.rank/c.applications, 1):
 			kept = append(kept, m)
 		case c.joined == nil:
 			c.joined, kept = m, append(kept, m)

@@ -316,6 +316,20 @@ func TestAFewApplicationsKeepTheirRowsAndMakeNoCrowd(t *testing.T) {
 	})
 }
 
+func TestClientsWithOneTopicEachShareARow(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for i := range 30 {
+			r.publish(fmt.Sprint("tank-", i), fmt.Sprint("tanks/", i), 1)
+			r.publish(fmt.Sprint("pump-", i), fmt.Sprintf("pumps/%d/speed", i), 1)
+		}
+		for _, branch := range []string{"tanks", "pumps"} {
+			if v := r.view(branch); len(v.Rows) != 1 || v.Rows[0].Branches != 30 {
+				t.Error(v.Text(0))
+			}
+		}
+	})
+}
+
 func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 	withRig(t, func(r *rig) {
 		apply := func(match, effect string) {
