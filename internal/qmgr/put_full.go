@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
@@ -66,4 +67,16 @@ func (r *resolved) describeFull(failed *mover.FailedPut, length int, work *uow) 
 		}
 	})
 	failed.UnitTooBig = failed.Uncommitted >= cfg.maxDepth || bytes > cfg.maxBytes
+}
+
+// refusingTransmissionQueue returns the transmission queue that had no space for a message to a remote queue, or "".
+func (m *Manager) refusingTransmissionQueue(qmName, qName string, head *msghead.Head, body []byte, rc mqi.RC) string {
+	if !mover.Full(rc) {
+		return ""
+	}
+	t, unresolved := m.targetOf(&uow{dry: new(DryRun)}, qmName, qName, head, body) // so that no router counts it
+	if unresolved != 0 || !t.remote() {
+		return ""
+	}
+	return t.q.obj.Name
 }

@@ -36,6 +36,13 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 			return fmt.Sprintf("the queue has %s and DEFSOPT(%s), and is open for %s", sharing, target.Last.Get("DEFSOPT"),
 				cmp.Or(describeConsumers(m, o.Queue.Consumers(), true), "no consumer now"))
 		}
+	case discard.QueueFull, discard.NoSpace:
+		holder := QueueDef(m, holdingQueue(m, queue))
+		if holder != nil && holder.Get("USAGE") == "XMITQ" {
+			return "transmission queue " + holder.Name
+		} else if holder != nil && holder.Name != queue {
+			return "local queue " + holder.Name
+		}
 	case discard.GetDisabled, discard.PutDisabled:
 		keyword := map[discard.Reason]string{discard.GetDisabled: "GET", discard.PutDisabled: "PUT"}[reason]
 		for _, d := range []*qmgr.Def{target.Named, target.Last} {
