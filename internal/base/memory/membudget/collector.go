@@ -21,6 +21,9 @@ const (
 	ceiling   = 96 // at which callers wait for a collection
 )
 
+// brakeWithin is the free room below which garbage alone can get the process killed, while a collection waits for a busy CPU.
+const brakeWithin = 32 << 20
+
 var collector collectorState
 
 type collectorState struct {
@@ -30,6 +33,7 @@ type collectorState struct {
 
 	used, room atomic.Int64 // at the last call of Steer
 	short      atomic.Bool
+	brakes     atomic.Bool // memory is short, or the limit is small
 	refuses    atomic.Bool
 	calls      atomic.Uint32 // of BrakeSometimes
 
@@ -79,6 +83,7 @@ func Steer(refuses bool) (used int64) {
 	c.used.Store(used)
 	c.room.Store(room)
 	c.short.Store(short)
+	c.brakes.Store(short || Host().Limited() && room-used < brakeWithin)
 	c.refuses.Store(refuses)
 	return used
 }
@@ -122,9 +127,9 @@ func Brake(more int64) (collected bool) {
 // callsPerBrake spreads the cost of Held, which is about a microsecond.
 const callsPerBrake = 16
 
-// BrakeSometimes is Brake for a frequent call. It is one atomic load unless memory is Short.
+// BrakeSometimes is Brake for a frequent call. It is one atomic load unless little room is left.
 func BrakeSometimes() {
-	if Short() && collector.calls.Add(1)%callsPerBrake == 0 {
+	if collector.brakes.Load() && collector.calls.Add(1)%callsPerBrake == 0 {
 		Brake(0)
 	}
 }
