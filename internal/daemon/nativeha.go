@@ -188,6 +188,10 @@ func (r *replication) addStatus(st *api.Status) {
 		return
 	}
 	st.NativeHA = instance.Status()
+	st.AddPort("Replica", st.NativeHA.Local().Address)
+	if groups := st.NativeHA.Groups; groups != nil {
+		st.AddPort("Recovery", groups.Local.Address)
+	}
 	if s := r.life.State().Next(lifecycle.RoleLost{}); instance.SteppedDown() && s.Phase == lifecycle.SteppedDown { // the event may be on its way
 		st.Status, st.NativeHA.Waiting = s.Status(), instance.Err().Error()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/server/mqtt"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // addAMQP adds AMQP channels.
@@ -57,12 +58,14 @@ func (d *daemon) channelListens(name string) bool {
 	return slices.ContainsFunc(d.ownPorts, func(set *portchannel.Set) bool { return set.IsListening(name) })
 }
 
-// channelPorts counts the listening channels of a type.
-func (d *daemon) channelPorts(chlType string) (n int) {
+// addChannelPorts adds the open ports of AMQP and MQTT channels to a status.
+func (d *daemon) addChannelPorts(st *api.Status) {
+	counts := map[string]int{}
 	for _, set := range d.ownPorts {
-		if set.Type() == chlType {
-			n += set.Listening()
+		for _, p := range set.Listening() {
+			st.Ports = append(st.Ports, api.Port{Type: set.Type(), Channel: p.Channel, Address: p.Address})
+			counts[set.Type()]++
 		}
 	}
-	return n
+	st.AMQPPorts, st.MQTTPorts = counts["AMQP"], counts["MQTT"]
 }

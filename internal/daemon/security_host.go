@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -28,7 +29,17 @@ func (h securityHost) Users() (*auth.Users, error) {
 // ReloadTLS implements access.SecurityHost.
 func (h securityHost) ReloadTLS() ([]string, error) {
 	defer h.s.compareCertificates()
-	return h.s.loadKeys()
+	before := h.s.keys.Presented()
+	warnings, err := h.s.loadKeys()
+	return append(warnings, tlsconfig.Changes(before, h.s.keys.Presented())...), err
+}
+
+// certificates returns those in effect, for the status.
+func (s *security) certificates() (list []api.Certificate) {
+	for _, c := range s.keys.Presented() {
+		list = append(list, api.Certificate(c))
+	}
+	return list
 }
 
 // Account implements access.SecurityHost: the groups of a user of this machine, and whether it administers the manager as it

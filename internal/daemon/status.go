@@ -81,7 +81,12 @@ func (d *daemon) statusNow() api.Status {
 	for _, b := range d.listeners.Bound() {
 		st.Listeners = append(st.Listeners, api.Listener(b))
 	}
-	st.AMQPPorts, st.MQTTPorts = d.channelPorts("AMQP"), d.channelPorts("MQTT")
+	d.addChannelPorts(&st)
+	st.AddPort("Metrics", d.metricsAt)
+	if member, ok := d.qm.Group().(interface{ Address() string }); ok {
+		st.AddPort("Group", member.Address())
+	}
+	st.Certificates = d.security.certificates()
 	if d.multi != nil {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}

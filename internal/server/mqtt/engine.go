@@ -191,7 +191,7 @@ func QueueCheck() executor.Check {
 // Samples emits the metrics that belong to no channel, if there are sessions.
 func (e *Engine) Samples(emit func(obs.Sample)) {
 	var n int
-	if e.locked(func() { n = len(e.sessions) }); n > 0 || e.Channels.Listening() > 0 {
+	if e.locked(func() { n = len(e.sessions) }); n > 0 || len(e.Channels.Listening()) > 0 {
 		emit(obs.Sample{Name: "qmgrd_mqtt_sessions", Help: "MQTT sessions, including those whose client is away.", Labels: []string{"qmgr"},
 			Values: []string{e.qm.Name()}, Value: float64(n)})
 	}

@@ -76,7 +76,7 @@ func (s *Set) stopService(r *executor.Request) *attr.Reply {
 	if s.protocol.Hosted {
 		builtIn := s.serviceIsBuiltIn()
 		reply := r.Builtin()
-		if !builtIn || reply.Failed() && (reply.RC != mqi.MQRCCF_SERVICE_STOPPED || s.Listening() == 0) {
+		if !builtIn || reply.Failed() && (reply.RC != mqi.MQRCCF_SERVICE_STOPPED || len(s.Listening()) == 0) {
 			return reply
 		}
 	}

@@ -37,14 +37,17 @@ func (s *Set) Unbound(fn func(channel, why string)) {
 	}
 }
 
-// Listening returns the number of channels whose port is open.
-func (s *Set) Listening() (n int) {
+// OpenPort is the address on which a channel listens.
+type OpenPort struct{ Channel, Address string }
+
+// Listening returns the open ports, in the order of their channels' names.
+func (s *Set) Listening() (list []OpenPort) {
 	for _, ch := range s.allChannels() {
-		if s.portOf(ch.Name) != nil {
-			n++
+		if p := s.portOf(ch.Name); p != nil {
+			list = append(list, OpenPort{ch.Name, p.addr})
 		}
 	}
-	return n
+	return list
 }
 
 // IsListening reports whether a channel has its port.

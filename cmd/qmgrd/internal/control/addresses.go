@@ -1,9 +1,13 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -12,8 +16,25 @@ func printAddresses(out io.Writer, st api.Status) {
 	for _, l := range st.Listeners {
 		fmt.Fprintf(out, "  Listener  %s\n", l.Address)
 	}
+	for _, p := range st.Ports {
+		if p.Channel != "" {
+			p.Address += " (channel " + p.Channel + ")"
+		}
+		fmt.Fprintf(out, "  %-9s %s\n", p.Type, p.Address)
+	}
 	if st.Console != "" {
 		fmt.Fprintf(out, "  Console   %s\n", st.Console)
+	}
+}
+
+func printCertificates(out io.Writer, st api.Status) {
+	for _, c := range st.Certificates {
+		label := c.Label
+		if c.Default {
+			label += " (default)"
+		}
+		fmt.Fprintln(out, textfile.Escape(fmt.Sprintf("  TLS       %s: subject %s; issuer %s; names %s; expires %s",
+			label, c.Subject, c.Issuer, cmp.Or(strings.Join(c.Names, ", "), "none"), c.Expires.UTC().Format(time.DateOnly))))
 	}
 }
 

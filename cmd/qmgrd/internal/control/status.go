@@ -89,6 +89,7 @@ func printStatuses(e *cli.Env, list []api.Status) {
 		if e.PrintsToTerminal() {
 			printRelease(e, st)
 			printAddresses(e.Stdout, st)
+			printCertificates(e.Stdout, st)
 		}
 		printStatusWarnings(e, st)
 	}
