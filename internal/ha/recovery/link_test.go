@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/ha/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/ha/replica"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/version"
 )
 
 // site is a group of one without a queue manager.
@@ -51,7 +52,7 @@ func startSiteOn(t *testing.T, fsys vfs.FS, dir, name string, peer *site) *site 
 	return startSiteWith(t, store.Options{Dir: dir, FS: fsys, SegmentSize: 256 << 10, RemoteLogLimit: 1 << 30}, name, peer)
 }
 
-func startSiteWith(t *testing.T, o store.Options, name string, peer *site) *site {
+func startSiteWith(t *testing.T, o store.Options, name string, peer *site, edits ...func(*Config)) *site {
 	o.Clock, o.MemoryLimit = clock.Real(), 2<<20
 	s := &site{t: t, stopped: make(chan struct{}), live: make(chan error, 1)}
 	c := Config{QueueManager: "QM1", Name: name, Peer: "east", Enabled: true, Listen: net.JoinHostPort("127.0.0.1", "0"),
@@ -65,6 +66,9 @@ func startSiteWith(t *testing.T, o store.Options, name string, peer *site) *site
 	if peer != nil {
 		ip, port, _ := net.SplitHostPort(peer.listener.Addr().String())
 		c.Addresses = []string{net.JoinHostPort(cmp.Or(peer.host, ip), port)}
+	}
+	for _, edit := range edits {
+		edit(&c)
 	}
 	node, err := replica.Start(replica.Config{Name: name, Instances: []replica.Instance{{Name: name}}, Store: c.Store,
 		HeartbeatInterval: 50 * time.Millisecond,
@@ -291,5 +295,15 @@ func TestLagIsTheAgeOfTheOldestUnconfirmedCommit(t *testing.T) {
 		if _, lag := p.lag(time.UnixMilli(9000)); lag != c[1] {
 			t.Errorf("after entry %d the lag is %d, want %d", c[0], lag, c[1])
 		}
+	}
+}
+
+func TestOldSiteIsRefusedButStillPreventsStandalone(t *testing.T) {
+	east := startSiteWith(t, store.Options{Dir: t.TempDir(), FS: vfs.OS()}, "east", nil, func(c *Config) { c.Version = "0.8.0" })
+	west := startSite(t, t.TempDir(), "west", east)
+	west.awaitProblem(version.UpgradeStep)
+	err := RequireIdleSource(t.Context(), west.cfg, store.OpenMem(), func(doubt error) { t.Errorf("only a warning: %v", doubt) })
+	if !errors.Is(err, replica.ErrGroupRuns) {
+		t.Errorf("got %v", err)
 	}
 }
