@@ -135,8 +135,6 @@ func (n *Node) measurePeerRoom() {
 			known = true
 			if r.Space != nil {
 				reports = append(reports, *r.Space)
-			} else {
-				room = max(room, r.Room)
 			}
 		}
 	}

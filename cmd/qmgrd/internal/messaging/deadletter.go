@@ -120,7 +120,7 @@ func dlqhandler(e *cli.Env, cl *api.Client, queue string) error {
 		return err
 	})
 	decided := counts[dlq.Retried] + counts[dlq.Forwarded] + counts[dlq.Discarded] + counts[dlq.Left]
-	if decided > 0 || err == nil && len(counts) == 0 {
+	if decided > 0 || err == nil {
 		e.Hint("%s: %d retried, %d forwarded, %d discarded, %d left on the queue.", cli.Counted(decided, "message"),
 			counts[dlq.Retried], counts[dlq.Forwarded], counts[dlq.Discarded], counts[dlq.Left])
 	}

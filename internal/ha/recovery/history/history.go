@@ -224,7 +224,7 @@ func (s State) Admit() State {
 	return s
 }
 
-// GiveBack is HandOver for a group that is OnTrial. To an older program, the result is an ordinary handover.
+// GiveBack is HandOver for a group that is OnTrial.
 func (s State) GiveBack(reason string, m Moment) State {
 	s = s.HandOver(m)
 	s.GaveBack = reason

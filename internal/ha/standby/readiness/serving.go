@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// maxServingLen keeps a report within the frames of the replication protocol, also for older programs.
+// maxServingLen keeps a report within the frames of the replication protocol.
 const maxServingLen = 4 << 10
 
 // Serving is what a running queue manager uses on its machine. A waiting instance cannot read the definitions, so it is told.

@@ -89,7 +89,7 @@ type Trace struct {
 	Budget int `json:"budget,omitempty"`
 	// Size is Target.Size. Where it decides the path, blanks after the JSON make the trace message long enough, up to MaxSize.
 	Size int `json:"size,omitempty"`
-	// Passed lists the queue managers through which a report can return. One that is too old for that drops the list.
+	// Passed lists the queue managers through which a report can return.
 	Passed []string `json:"passed,omitempty"`
 }
 

@@ -79,7 +79,7 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 			first.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 		case e.Destination == "":
 		case remote > t.Budget:
-			first.Error = "the route has too many branches, or has passed an older queue manager"
+			first.Error = "the route has too many branches"
 		default:
 			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote, Passed: t.Passed, Size: t.Size}
 			for _, f := range run.Forwards {
