@@ -34,11 +34,7 @@ func (s *session) readPassword(ctx context.Context) (string, error) {
 	if isTerminal(s.in) {
 		return promptForPassword(s.in.(*os.File), s.err)
 	}
-	decode := textfile.NewReader
-	if s.f.readsInput() {
-		decode = textfile.NewScriptReader
-	}
-	lines := bufio.NewReader(decode(ctxio.NewReader(ctx, s.in)))
+	lines := bufio.NewReader(textfile.NewReader(ctxio.NewReader(ctx, s.in)))
 	s.in = lines
 	return lines.ReadString('\n')
 }

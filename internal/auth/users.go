@@ -6,11 +6,14 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
 
 	"golang.org/x/crypto/argon2"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // Cost of a password's hash: the lower of the two settings that OWASP gives for Argon2id, so that many clients can
@@ -71,15 +74,15 @@ func (u *Users) Equal(other *Users) bool {
 // ParseUsers reads a users file.
 func ParseUsers(file []byte) (*Users, error) {
 	u := NewUsers()
-	for i, line := range bytes.Split(file, []byte("\n")) {
-		text := strings.TrimSpace(string(line))
+	for i, line := range strings.Split(textfile.DecodeLegacy(file), "\n") {
+		text := trimBlanks(line)
 		if name, isDeleted := strings.CutPrefix(text, deletedPrefix); isDeleted {
 			u.deleted[name] = true
 		}
 		if text == "" || text[0] == '#' {
 			continue
 		}
-		f := strings.Split(text, ":")
+		f := splitTrimmed(trailingComment.ReplaceAllString(text, ""), ":")
 		if len(f) != 3 {
 			return nil, fmt.Errorf("line %d is not name:hash:groups", i+1)
 		}
@@ -89,9 +92,22 @@ func ParseUsers(file []byte) (*Users, error) {
 		if _, _, err := parseHash(f[1]); err != nil {
 			return nil, fmt.Errorf("line %d: user %s: %w", i+1, f[0], err)
 		}
-		u.byName[f[0]] = &User{Name: f[0], hash: f[1], Groups: strings.FieldsFunc(f[2], func(r rune) bool { return r == ',' })}
+		groups := slices.DeleteFunc(splitTrimmed(f[2], ","), func(g string) bool { return g == "" })
+		u.byName[f[0]] = &User{Name: f[0], hash: f[1], Groups: groups}
 	}
 	return u, nil
+}
+
+var trailingComment = regexp.MustCompile(`[\s\p{Zs}]#.*`)
+
+func trimBlanks(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }
+
+func splitTrimmed(s, separator string) []string {
+	parts := strings.Split(s, separator)
+	for i, part := range parts {
+		parts[i] = trimBlanks(part)
+	}
+	return parts
 }
 
 // Format writes a users file, by name.

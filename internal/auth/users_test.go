@@ -54,6 +54,20 @@ func TestUsersFile(t *testing.T) {
 	}
 }
 
+func TestEditedUsersFileIsReadAsMeant(t *testing.T) {
+	u := NewUsers()
+	if err := u.Set("clerk", "a password", []string{"audit", "readers"}); err != nil {
+		t.Fatal(err)
+	}
+	file := string(u.Format())
+	for _, edit := range [][2]string{{"audit,", "audit, "}, {":audit", " :\u00a0audit"}, {"readers\n", "readers  # since May: not mqm,x\n"},
+		{"\n", "\r"}, {"\n", "\r\n"}, {"# qmgrd", "\ufeff# qmgrd"}, {"# qmgrd", "# gr\xfcn"}} {
+		if read, err := ParseUsers([]byte(strings.ReplaceAll(file, edit[0], edit[1]))); err != nil || !read.Equal(u) {
+			t.Errorf("%q: %+v, %v", edit[1], read, err)
+		}
+	}
+}
+
 func TestUsersRefuse(t *testing.T) {
 	u := NewUsers()
 	for _, c := range [][3]string{{"", "long enough", "g"}, {"a:b", "long enough", "g"}, {"a\nb", "long enough", "g"}, {"a", "short", "g"},

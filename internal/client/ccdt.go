@@ -147,7 +147,7 @@ func ParseCCDT(data []byte) (*CCDT, error) {
 	if strings.HasPrefix(string(data), "AMQ") {
 		return nil, errors.New("binary channel definition tables are not supported; use JSON")
 	}
-	data, err := textfile.JSON(data)
+	data, err := textfile.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("channel definition table: %w", err)
 	}

@@ -66,7 +66,7 @@ func WithINI(env func(string) string) (func(string) string, error) {
 		if _, err := os.Stat(name); err != nil && env("MQCLNTCF") == "" {
 			continue
 		}
-		content, err := textfile.ReadFile(name)
+		content, err := textfile.ReadFile(name, textfile.INIComment)
 		if err != nil {
 			return nil, err
 		}

@@ -119,7 +119,7 @@ func devPassword(u devUser) (string, error) {
 	if name == "" {
 		return "", nil
 	}
-	text, err := textfile.ReadFile(name)
+	text, err := textfile.ReadLegacyFile(name)
 	if err != nil {
 		return "", fmt.Errorf("--dev: password of user %s: %w", u.name, err)
 	}

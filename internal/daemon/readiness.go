@@ -48,6 +48,9 @@ func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness
 	}
 	needs.Missing = append(needs.Missing, err)
 	for _, script := range scripts {
+		if !script.Strict {
+			needs.Automatic = append(needs.Automatic, script.Name)
+		}
 		needs.Scripts = append(needs.Scripts, script.Name)
 	}
 	for _, port := range []readiness.Port{{Setting: "--listen", Address: c.opt.Listen}, {Setting: "HTTP", Address: cmp.Or(c.opt.HTTP, cfg.HTTPSAddress)}} {

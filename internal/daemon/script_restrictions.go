@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -42,9 +43,13 @@ func anyBut(values ...string) func(string) bool {
 // lacksRestriction reports whether a command has failed that would have restricted access to the queue manager qm.
 // exists tells whether the queue manager has an object.
 func lacksRestriction(src *mqsc.Source, r *attr.Reply, qm string, exists func(objdef.Class, string) bool) bool {
-	if !hasFailed(src, r) {
-		return false
+	if src.CheckForm() != nil {
+		return mayRestrictAccess(src, qm, exists)
 	}
+	return hasFailed(src, r) && restrictsAccess(src, qm, exists)
+}
+
+func restrictsAccess(src *mqsc.Source, qm string, exists func(objdef.Class, string) bool) bool {
 	c, syntax := mqsc.ParseAccepted(src)
 	if syntax != nil || !runsOn(c, qm) {
 		return false
@@ -99,4 +104,18 @@ func chlauthRestricts(c *attr.Command) bool {
 // lacksRestriction is the function of that name for the queue manager that is starting.
 func (up *startup) lacksRestriction(src *mqsc.Source, r *attr.Reply) bool {
 	return lacksRestriction(src, r, up.opt.Name, up.qm.Defined)
+}
+
+// mayRestrictAccess judges a text that was refused for its encoding or line ends, and so may hold several commands.
+func mayRestrictAccess(src *mqsc.Source, qm string, exists func(objdef.Class, string) bool) bool {
+	var join mqsc.Joiner
+	narrow := strings.ReplaceAll(src.Text, "\x00", "") // a line of UTF-16 without a mark is cut within a character
+	for line := range strings.SplitSeq(textfile.DecodeLegacy([]byte(narrow)), "\n") {
+		for _, c := range join.Add(strings.ToValidUTF8(line, "?")).Commands {
+			if restrictsAccess(c, qm, exists) {
+				return true
+			}
+		}
+	}
+	return src.Over || join.Pending() // the rest of it is unknown
 }

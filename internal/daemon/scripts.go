@@ -150,6 +150,11 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 		e.Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, qmdir.MessagesOf(r))
 	}
 	switch {
+	case s.auto && src.CheckForm() != nil && !s.startup.opt.Lenient && s.startup.lacksRestriction(src, r):
+		return s.fault(src, src.CheckForm().Error()+" ("+restrictionFailed+")")
+	case s.auto && src.CheckForm() != nil: // up to 0.9.0 it may have run, and an upgrade must not stop the start
+		s.failed++
+		s.startup.log.Warn().Str(obs.FieldAMQ, "AMQ8940E").Str("file", s.name).Int("line", line).Msgf("%s:%d: %v", s.name, line, src.CheckForm())
 	case serr != nil && mqsc.MentionsPassword(src.Text):
 		return s.fault(src, fmt.Sprintf("%s: line %d, column %d: syntax error in a command with a password; runmqsc -v shows the details",
 			serr.ID, serr.Line, serr.Col))

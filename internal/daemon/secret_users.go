@@ -144,14 +144,14 @@ func (s *secretUsers) previous() map[[sha256.Size]byte]auth.User {
 }
 
 func readSecretUser(path string) (password string, groups []string, err error) {
-	text, err := textfile.ReadFile(path)
+	text, err := textfile.ReadLegacyFile(path)
 	if err != nil {
 		return "", nil, err
 	}
 	if password, err = textfile.FirstLine([]byte(text)); err != nil {
 		return "", nil, err
 	}
-	if text, err = textfile.ReadFile(path + groupsSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if text, err = textfile.ReadLegacyFile(path + groupsSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", nil, err
 	}
 	return password, strings.FieldsFunc(text, func(r rune) bool { return r == ',' || textfile.IsSpace(r) }), nil

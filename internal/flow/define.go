@@ -255,10 +255,10 @@ func (ed *editor) countWires() wireCount {
 	return c
 }
 
-// sourceOf returns the decoded source of an ESQL object, and the file as it was sent.
+// sourceOf returns the decoded source of an ESQL object, and the file as it was sent. Up to 0.9.0, that could have a legacy encoding.
 func sourceOf(d *objdef.Def) (esql.Source, []byte, error) {
 	file, err := mqsc.UnescapeSource(d.Get("SOURCE"))
-	return esql.Source{File: fileNameOf(d), Text: []byte(textfile.Normalize(file))}, file, err
+	return esql.Source{File: fileNameOf(d), Text: []byte(textfile.DecodeLegacy(file))}, file, err
 }
 
 // compile checks the syntax of an ESQL object and fills its read-only attributes.
@@ -269,6 +269,9 @@ func (ed *editor) compile(d *objdef.Def) *attr.Reply {
 	source, file, err := sourceOf(d)
 	if err != nil {
 		return rejectf("%v", err)
+	}
+	if err := esql.CheckForm(file); err != nil {
+		return rejectf("%s, %v", source.File, err)
 	}
 	program := esql.Link([]esql.Source{source}, esql.Options{})
 	if err := program.SyntaxError(); err != nil {

@@ -57,7 +57,7 @@ func (j *Joiner) room(next string) int {
 // AttachSources passes a script through and attaches the files that it names in SRCFILE. open finds a file. If that
 // fails, report is told, and the queue manager rejects the command.
 func AttachSources(script io.Reader, open func(name string) (io.ReadCloser, error), report func(error)) io.Reader {
-	return &attacher{in: bufio.NewReaderSize(textfile.NewScriptReader(script), maxLine), open: open, report: report}
+	return &attacher{in: bufio.NewReaderSize(textfile.NewReader(script), maxLine), open: open, report: report}
 }
 
 type attacher struct {

@@ -12,7 +12,7 @@ import (
 // plainSpaces replaces no-break and other non-ASCII spaces in a line with blanks, except inside quoted strings.
 func (j *Joiner) plainSpaces(line string) string {
 	if !utf8.ValidString(line) {
-		return line // checkCharacters rejects it
+		return line // CheckForm rejects it
 	}
 	quoted, indent := j.quote, j.cont != '-'
 	return strings.Map(func(r rune) rune {
@@ -27,11 +27,43 @@ func (j *Joiner) plainSpaces(line string) string {
 	}, line)
 }
 
-// checkCharacters rejects a command in an unknown encoding, or with a typographic quote in place of a straight one.
-func checkCharacters(text string) *SyntaxError {
-	if err := textfile.CheckEncoding(text); err != nil {
-		return &SyntaxError{End: len(text), Text: err.Error()}
+// hasLoneCR reports whether a carriage return stands between the parts of a line. Inside a quoted string it is data.
+func (j *Joiner) hasLoneCR(line string) bool {
+	line = line[:lastNonblank(line)]
+	if !strings.Contains(line, "\r") {
+		return false
 	}
+	quoted, atStart := j.quote, true
+	for i, c := range []byte(line) {
+		switch {
+		case c == '\r' && !quoted && !atStart:
+			return true
+		case c == '*' && atStart:
+			return strings.Contains(line[i:], "\r")
+		case c == '\'':
+			quoted = !quoted
+		}
+		atStart = atStart && isBlank(c) || c == ';' && !quoted
+	}
+	return false
+}
+
+// CheckForm returns an error of package textfile if the command is not saved as a script must be.
+func (s *Source) CheckForm() error {
+	err := textfile.CheckEncoding(s.Text)
+	switch {
+	case s.loneCR && !strings.ContainsRune(s.Text, 0):
+		return textfile.ErrLoneCR
+	case s.Over: // it may be cut within a character
+		return nil
+	case err == nil && strings.HasSuffix(s.Text, "\x1a"), err == nil && strings.HasPrefix(s.Text, "\x1a"):
+		return textfile.ErrCtrlZ
+	}
+	return err
+}
+
+// checkQuotes rejects a typographic quote in place of a straight one.
+func checkQuotes(text string) *SyntaxError {
 	quoted, lastQuote := false, strings.LastIndexByte(text, '\'')
 	for i, r := range text {
 		quoted = quoted != (r == '\'')

@@ -27,6 +27,7 @@ type Source struct {
 
 	marks    []mark
 	numbered bool // its last line has a sequence number
+	loneCR   bool // it has all the lines that carriage returns join
 }
 
 // mark says where the text from byte off on stands in the input.
@@ -82,6 +83,7 @@ func (j *Joiner) Finish() *Source { return j.end() }
 
 // add takes a line; long means that only its beginning is in text, and last is then its true last nonblank character.
 func (j *Joiner) add(text string, long bool, last byte) Line {
+	text = strings.TrimSuffix(text, "\r")
 	if j.attached.add(text) {
 		return Line{Silent: true}
 	}
@@ -89,6 +91,13 @@ func (j *Joiner) add(text string, long bool, last byte) Line {
 	line := Line{Text: text}
 	j.numbered = textfile.HasSequenceNumber(text)
 	text = j.plainSpaces(text)
+	if j.hasLoneCR(text) { // no part of it may run, and a comment must not hide the rest
+		line.Starts = !j.Pending()
+		j.take(text, 0, len(text))
+		s := j.end()
+		s.loneCR, line.Commands = true, []*Source{s}
+		return line
+	}
 	start := firstNonblank(text, 0)
 	if start == len(text) || text[start] == '*' {
 		return line // blank lines and comments belong to no command, also between the parts of one

@@ -66,7 +66,7 @@ func TestJoin(t *testing.T) {
 		{"-- swallows the next line", "--\nA", []string{"-A"}},
 		{"tabs", "\tA\t\n", []string{"A"}},
 		{"input ends behind +", "A +\n", []string{"A"}},
-		{"form feed is a blank, CR ends a line", "A\fB\r C", []string{"A\fB", "C"}},
+		{"form feed is a blank, CRLF ends a line", "A\fB\r\n C", []string{"A\fB", "C"}},
 		{"nothing", "\n\n* x\n", []string{}},
 	} {
 		if d := cmp.Diff(tc.want, read(t, tc.in)); d != "" {

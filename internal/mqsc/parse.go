@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -19,8 +18,7 @@ import (
 func ParseCommand(text string) (*attr.Command, *SyntaxError) {
 	var j Joiner
 	var all []*Source
-	script, _ := io.ReadAll(textfile.NewScriptReader(strings.NewReader(text))) // reading a string cannot fail
-	for line := range strings.Lines(string(script)) {
+	for line := range strings.Lines(textfile.Normalize([]byte(text))) {
 		all = append(all, j.Add(strings.TrimRight(line, "\r\n")).Commands...)
 	}
 	if s := j.Finish(); s != nil {
@@ -39,12 +37,16 @@ func ParseCommand(text string) (*attr.Command, *SyntaxError) {
 
 // ParseSource parses a command of a script.
 func ParseSource(s *Source) (*attr.Command, *SyntaxError) {
+	if err := s.CheckForm(); err != nil {
+		e := &SyntaxError{End: len(s.Text), Text: err.Error()}
+		return nil, e.complete(s)
+	}
 	if s.Over {
 		e := &SyntaxError{End: len(s.Text), Text: fmt.Sprintf("the command is longer than %d bytes", MaxCommand),
 			Hint: "shorten it, or check for a stray continuation character or a missing line break"}
 		return nil, e.complete(s)
 	}
-	if e := checkCharacters(s.Text); e != nil {
+	if e := checkQuotes(s.Text); e != nil {
 		return nil, e.complete(s)
 	}
 	raw, serr := scanCommand(s.Text)

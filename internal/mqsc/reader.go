@@ -26,7 +26,7 @@ func NewReader(in io.Reader, beforeRead func() error) *Reader {
 	if beforeRead != nil {
 		in = &hookReader{in: in, hook: beforeRead}
 	}
-	return &Reader{br: bufio.NewReaderSize(textfile.NewScriptReader(in), 64<<10)}
+	return &Reader{br: bufio.NewReaderSize(textfile.NewReader(in), 64<<10)}
 }
 
 type hookReader struct {

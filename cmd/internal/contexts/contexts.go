@@ -135,7 +135,7 @@ func Load(name string) (*Context, error) {
 }
 
 func parse(data []byte) (*Context, error) {
-	data, err := textfile.JSON(data)
+	data, err := textfile.Decode(data)
 	if err != nil {
 		return nil, err
 	}

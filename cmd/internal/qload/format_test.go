@@ -62,7 +62,7 @@ func TestDescriptorTextCannotAddLines(t *testing.T) {
 const edited = "* edited\nA CCS 819\nA AID me\nS \"café ~\"1~\"\"\nX 0a41 <.A>\n\nN\nT  line\nS bare"
 
 func TestEditedFilesAreRead(t *testing.T) {
-	for _, text := range []string{edited, "\ufeff" + strings.ReplaceAll(edited, "\n", "\r\n"), strings.ReplaceAll(edited, "é", "\xe9")} {
+	for _, text := range []string{edited, "\ufeff" + strings.ReplaceAll(edited, "\n", "\r\n"), "* gr\xfcn\n" + edited} {
 		all, err := readAll(text)
 		if err != nil || len(all) != 2 || string(all[0].Body) != "caf\xe9 \"1\"\nA" || all[0].ApplIdentity != "me" || string(all[1].Body) != " line\nbare" {
 			t.Errorf("%q: %v, %v", text, all, err)
@@ -88,6 +88,8 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"hello": "line 1: a message starts", "A PRI 1": "truncated", "N\nX 414": "line 2: expected pairs", "A XYZ 1": "XYZ",
 		"A PRI high": "PRI", "A PER 7\nX": "PER", "N\nS \"open": "must end", "N\nS “x”": "typographic", "N\nX 41\nQ": "line 3",
+		"A CCS 1250\nS \"\xe8\"": "line 2: the text is not UTF-8", "A CCS 819\nT 5 €": "line 2: CCSID 819 has no character '€'",
+		"A CCS 4711\nS é": "CCSID 4711", "* note\rN\rX 41\r": "carriage return", "N\nX 41\nT \xe8": "line 3: the text is not",
 		"A FMT MUCHTOOLONG": "8 characters", "A VER 2\nA VER 2\nX": "repeated",
 	} {
 		if _, err := readAll(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -2,6 +2,7 @@ package qload
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -37,11 +38,16 @@ type Reader struct {
 	generated bool // the file has the header of a tool, which ends every line
 	unended   bool // the current line is the last, and has no line end
 
+	malformed error // why the current line cannot be read
+
 	current descriptor
 	fields  []field
 }
 
-// NewReader accepts any encoding and line ends that package textfile does.
+// unjudged matches a comment, and the character column of an X line. Either may be in any encoding.
+var unjudged = regexp.MustCompile(`^\s*\*.*|^\s*X\s[^<]*<.*`)
+
+// NewReader accepts the encodings and line ends that package textfile does.
 func NewReader(in io.Reader) *Reader {
 	r := &Reader{lines: bufio.NewScanner(textfile.NewReader(in))}
 	r.lines.Buffer(nil, maxLine)
@@ -58,6 +64,10 @@ func NewReader(in io.Reader) *Reader {
 func (r *Reader) advance() {
 	for r.lines.Scan() {
 		r.number++
+		r.malformed = textfile.CheckLine(strings.TrimRight(r.lines.Text(), "\x00 "), unjudged) // IBM's tool may pad a field with zeros
+		if r.malformed != nil {
+			break
+		}
 		r.generated = r.generated || toolHeader.Match(r.lines.Bytes())
 		if r.kind, r.value = cutWord(r.lines.Text()); r.kind != "" && r.kind[0] != '*' {
 			return
@@ -85,6 +95,8 @@ func (r *Reader) Next() (*mq.Message, error) {
 		return nil, fmt.Errorf("line %d is longer than %d bytes", r.number+1, maxLine)
 	case failure != nil:
 		return nil, failure
+	case r.malformed != nil:
+		return nil, fmt.Errorf("line %d: %w", r.number, r.malformed)
 	case err != nil && err != io.EOF:
 		return nil, fmt.Errorf("line %d: %w", r.number, err)
 	}
@@ -149,10 +161,9 @@ func (r *Reader) readData(m *mq.Message) (err error) {
 		}
 	case "S":
 		s, err := unquote(strings.TrimFunc(r.value, textfile.IsSpace))
-		appendText(m, s)
-		return err
+		return cmp.Or(err, appendText(m, s))
 	case "T":
-		appendText(m, r.value+"\n")
+		return appendText(m, r.value+"\n")
 	default:
 		return fmt.Errorf("unknown line type %.20q", r.kind)
 	}
@@ -170,12 +181,25 @@ func unquote(s string) (string, error) {
 	return unescapeString.Replace(match[1]), nil
 }
 
-// appendText adds ASCII as it is, and other characters in the message's code page.
-func appendText(m *mq.Message, s string) {
+// appendText adds ASCII as it is, and other text in the message's code page.
+func appendText(m *mq.Message, s string) error {
 	charset, known := mqi.LookupCharset(m.CCSID, m.Encoding)
-	if known && utf8.ValidString(s) && utf8.RuneCountInString(s) < len(s) {
-		m.Body = charset.Append(m.Body, s)
-	} else {
+	switch {
+	case utf8.RuneCountInString(s) == len(s), m.CCSID == mqi.MQCCSI_Q_MGR:
 		m.Body = append(m.Body, s...)
+		return nil
+	case !known:
+		return fmt.Errorf("text cannot be converted to CCSID %d; write its bytes on an X line", m.CCSID)
 	}
+	start := len(m.Body)
+	m.Body = charset.Append(m.Body, s)
+	if back, _ := charset.Decode(m.Body[start:]); back == s {
+		return nil
+	}
+	for _, r := range s {
+		if back, _ := charset.Decode(charset.Append(nil, string(r))); back != string(r) {
+			return fmt.Errorf("CCSID %d has no character %q (%[2]U); change the CCS line, or write the bytes on an X line", m.CCSID, r)
+		}
+	}
+	return nil
 }

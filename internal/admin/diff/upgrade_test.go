@@ -40,3 +40,28 @@ DELETE QLOCAL(SYSTEM.ADMIN.LOGGER.EVENT) AUTHREC(NO)`)
 		})
 	}
 }
+
+func TestSourceInWindows1252SurvivesTheUpgradeAndItsExport(t *testing.T) {
+	testtier.Long(t)
+	old, fresh := testnet.Start(t, "QM1", testnet.Options{Release: testnet.PreviousRelease}), testnet.Start(t, "QM2", testnet.Options{})
+	old.MQSC("%s", `DEFINE QLOCAL(IN)
+DEFINE QLOCAL(OUT)
+DEFINE ESQL(OLD) SOURCE('-- note\x0DCREATE COMPUTE MODULE M CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN +
+  SET OutputRoot.XMLNSC.a = ''caf\xE9''; RETURN TRUE; END; END MODULE;\x1A')
+DEFINE FLOW(F) ESQL(OLD)
+DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN)
+DEFINE FNODE(C) FLOW(F) NTYPE(COMPUTE) MODULE('M')
+DEFINE FNODE(O) FLOW(F) NTYPE(MQOUTPUT) QNAME(OUT)
+DEFINE FWIRE(F) FROM(I) FTERM(OUT) TO(C) TTERM(IN)
+DEFINE FWIRE(F) FROM(C) FTERM(OUT) TO(O) TTERM(IN)
+START FLOW(F)`)
+	old.Upgrade()
+	fresh.MQSC("%s", export(t, old, ""))
+	fresh.Restart()
+	for _, n := range []*testnet.Node{old, fresh} {
+		n.Put("IN", "x")
+		if got := string(n.Get("OUT").Body); got != "<a>café</a>" {
+			t.Errorf("the flow of %s has sent %q", n.Name, got)
+		}
+	}
+}

@@ -99,6 +99,8 @@ func ParseTable(r io.Reader) (*Table, error) {
 	return t, nil
 }
 
+var ruleComment = regexp.MustCompile(`^\s*\*.*`)
+
 // entryReader joins continued lines, and skips comments and blank lines.
 type entryReader struct {
 	lines  *bufio.Scanner
@@ -111,6 +113,10 @@ func (r *entryReader) next() (string, error) {
 	text, sign := "", byte(0)
 	for r.start = r.number + 1; r.lines.Scan(); {
 		r.number++
+		if err := textfile.CheckLine(r.lines.Text(), ruleComment); err != nil {
+			r.start = r.number
+			return "", err
+		}
 		line := strings.TrimRightFunc(r.lines.Text(), textfile.IsSpace)
 		trimmed := strings.TrimLeftFunc(line, textfile.IsSpace)
 		// In a continuation, an indented asterisk is a wildcard.
@@ -130,7 +136,7 @@ func (r *entryReader) next() (string, error) {
 			if err := textfile.CheckEncoding(text); err != nil {
 				return "", err
 			}
-			return textfile.Spaces(text, '\'')
+			return textfile.Spaces(text)
 		}
 		text = text[:len(text)-1]
 	}

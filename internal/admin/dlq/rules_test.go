@@ -109,7 +109,8 @@ func TestWild(t *testing.T) {
 func TestRuleThatCannotWorkIsRejected(t *testing.T) {
 	for rule, want := range map[string]string{
 		"DESTQ(‘SHOP.IN’)":              "typographic quote",
-		"APPLNAME(\x93a\x94)":           "typographic quote",
+		"APPLNAME(\x93a\x94)":           "iconv",
+		"* note\rREASON(2053)":          "carriage return",
 		`DESTQ("SHOP.IN")`:              "single quotes",
 		"USERID(`app`)":                 "single quotes",
 		"USERID(a, b)":                  "one value",
@@ -138,7 +139,7 @@ func TestPatternsMatchTheirFields(t *testing.T) {
 		"FORMAT('MQSTR   ') REPLYQ(' ') REASON(02053)": true,
 		"DESTQ(OTHER) +\n* a comment\n\n":              false,
 	} {
-		table, err := ParseTable(strings.NewReader("\ufeffWAIT(NO)\r" + pattern + " ACTION(DISCARD)\r\n\x1a"))
+		table, err := ParseTable(strings.NewReader("\ufeff* gr\xfcn\r\nWAIT(NO)\r\n" + pattern + " ACTION(DISCARD)\r\n"))
 		if err != nil || len(table.rules) != 1 || table.rules[0].fits(d) != want {
 			t.Errorf("%q: %+v, %v", pattern, table, err)
 		}

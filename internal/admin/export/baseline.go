@@ -112,7 +112,7 @@ func (h Header) Lacks(k qmgr.Key) bool { return k.Class != objdef.ClassQmgr && h
 // ReadHeader reads the comments before a script's first command.
 func ReadHeader(script []byte) Header {
 	h := Header{without: map[string]bool{}}
-	for lines := bufio.NewScanner(textfile.NewScriptReader(bytes.NewReader(script))); lines.Scan(); {
+	for lines := bufio.NewScanner(textfile.NewReader(bytes.NewReader(script))); lines.Scan(); {
 		text, isComment := strings.CutPrefix(strings.TrimSpace(lines.Text()), "*")
 		if !isComment && text != "" {
 			break

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -63,6 +65,9 @@ func (e *exporter) esql(d *objdef.Def) {
 		return
 	}
 	text, err := mqsc.UnescapeSource(d.Get("SOURCE"))
+	if esql.CheckForm(text) != nil { // it was stored up to 0.9.0, and DEFINE ESQL would refuse it
+		text = []byte(textfile.DecodeLegacy(text))
+	}
 	if e.err = cmp.Or(e.err, err); e.err == nil {
 		_, e.err = fmt.Fprintf(e.w, "DEFINE ESQL(%s) SRCFILE(%s) DESCR(%s) REPLACE SOURCE('-\n%s')\n", mqsc.Quote(d.Name, nil),
 			mqsc.Quote(d.Get("SRCFILE"), nil), mqsc.Quote(d.Get("DESCR"), nil), cmp.Or(strings.Join(mqsc.SourceLines(text), "-\n"), " "))

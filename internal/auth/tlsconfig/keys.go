@@ -404,7 +404,7 @@ func (k *Keys) readStore(r *keyring, name string) error {
 func (k *Keys) openStore(name string, data []byte) (*auth.KeyStore, error) {
 	password, complaint := "", "it needs a password: set KEYRPWD, or SSL: KeyPasswordFile in qm.ini"
 	if k.PasswordFile != "" {
-		text, err := textfile.ReadFile(k.PasswordFile)
+		text, err := textfile.ReadLegacyFile(k.PasswordFile)
 		if err != nil {
 			return nil, fmt.Errorf("qm.ini: SSL: KeyPasswordFile: %w", err)
 		}

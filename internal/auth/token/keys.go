@@ -122,7 +122,7 @@ func parseKeys(data []byte) (keys []jose.JSONWebKey, skipped []error, err error)
 		return nil, nil, errors.New("the key set is larger than 1 MiB")
 	}
 	var set struct{ Keys []json.RawMessage }
-	if data, err = textfile.JSON(data); err == nil {
+	if data, err = textfile.Decode(data); err == nil {
 		err = json.Unmarshal(data, &set)
 	}
 	if err != nil {

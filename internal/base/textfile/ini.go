@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// INIComment matches a line that is a comment.
+var INIComment = regexp.MustCompile(`^\s*[#;].*`)
+
 // INIKind is what a line of an INI file is.
 type INIKind int
 

@@ -27,6 +27,7 @@ type Config struct {
 	Rehearsal     bool              // Process: Rehearsal=YES
 	Inserts       map[string]string // Variables: any key, AutoCluster: ClusterName — values of +WORD+ in commands
 	Warnings      []string
+	Misencoded    []string // those of the Warnings that come from EncodingWarning
 
 	AutoCluster cluster.AutoCluster
 	NativeHA    nativeha.Config

@@ -52,11 +52,16 @@ func RelativeTo(dir, name string) string {
 
 var (
 	Comment = regexp.MustCompile(`[\s\p{Zs}]+[#;].*`)
+	// AnyComment also matches a line that is only a comment.
+	AnyComment = regexp.MustCompile(`(^|[\s\p{Zs}])[#;].*`)
 	// iniStrayText is a remark without a comment sign, set off from the value by a wide gap.
 	iniStrayText = regexp.MustCompile(`\S(\s{3}|\t)\s*\S`)
 )
 
 func (c *Config) read(file string) error {
+	if warning := EncodingWarning(file, AnyComment); warning != "" {
+		c.Misencoded, c.Warnings = append(c.Misencoded, warning), append(c.Warnings, warning)
+	}
 	seen := settingLines{}
 	return ReadSettings(file, Comment, func(line textfile.INILine) error {
 		c.warnOfRepeat(file, line, seen)
@@ -88,6 +93,18 @@ func (c *Config) read(file string) error {
 	})
 }
 
+// EncodingWarning describes a file that loads only through textfile.DecodeLegacy. It returns "" for any other, also an unreadable one.
+func EncodingWarning(file string, comment *regexp.Regexp) string {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return ""
+	}
+	data, _ := os.ReadFile(file)
+	if err := textfile.CheckLines(textfile.Normalize(data), comment); err != nil {
+		return fmt.Sprintf("%s: %v. Until then it is read as 0.9.0 read such a file, which may be wrong", file, err)
+	}
+	return ""
+}
+
 // IsKey reports whether Read knows a key. The keys of the Variables stanza are the user's own.
 func IsKey(stanza, key string) bool {
 	name := strings.ToLower(stanza + "." + key)
@@ -110,7 +127,7 @@ func ReadSettings(file string, trailing *regexp.Regexp, each func(textfile.INILi
 	if err != nil {
 		return err
 	}
-	for _, line := range textfile.ScanINI(textfile.Normalize(data), trailing) {
+	for _, line := range textfile.ScanINI(textfile.DecodeLegacy(data), trailing) {
 		if textfile.HasSequenceNumber(line.Raw) && line.Raw[len(line.Raw)-9] == ' ' {
 			err = errors.New("remove the sequence numbers in columns 73 to 80")
 		} else {

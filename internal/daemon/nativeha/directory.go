@@ -59,7 +59,7 @@ var trailingComment = regexp.MustCompile(`[#;].*`)
 
 // DisableStanzas comments out the stanzas for replication in the text of a qm.ini.
 func DisableStanzas(ini []byte) (text string, changed bool) {
-	text = textfile.Normalize(ini)
+	text = textfile.DecodeLegacy(ini)
 	lines := strings.Split(text, "\n")
 	for _, line := range textfile.ScanINI(text, trailingComment) {
 		var c Config

@@ -101,7 +101,7 @@ var iniWord = regexp.MustCompile(`^\w{1,40}$`)
 // writeINI gives the values of the keys that qmgrd reads. None of them holds a secret, except in a URL.
 func writeINI(w io.Writer, text []byte) error {
 	var out bytes.Buffer
-	for _, line := range textfile.ScanINI(textfile.Normalize(text), config.Comment) {
+	for _, line := range textfile.ScanINI(textfile.DecodeLegacy(text), config.Comment) {
 		switch {
 		case line.Kind == textfile.INIStanza && iniWord.MatchString(line.Stanza):
 			fmt.Fprintf(&out, "%s:\n", line.Stanza)

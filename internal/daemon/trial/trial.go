@@ -143,6 +143,11 @@ func (t tried) Wait(ctx context.Context) *attr.Reply {
 func (r *scriptRun) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
 	line, _ := src.Place(0)
 	switch {
+	case src.CheckForm() != nil && !r.script.Strict:
+		if r.start.LacksRestriction(src, reply, r.start.QueueManager, r.existed) {
+			r.fault = fmt.Errorf("start-up script %s:%d would fail: %w", r.script.Name, line, src.CheckForm())
+		}
+		return r.fault
 	case syntax != nil: // package readiness reports it
 		return fmt.Errorf("%s:%d has a syntax error", r.script.Name, line)
 	case !r.start.Fails(src, reply):

@@ -56,16 +56,18 @@ func newStart(t *testing.T, automatic, strict string) Start {
 
 func TestTrialFindsTheCommandThatEndsAStart(t *testing.T) {
 	for name, c := range map[string]struct{ automatic, strict, want string }{
-		"missing queue":      {"", "* comment\n" + typo, "strict:2 would fail: AMQ8147E"},
-		"missing listener":   {"", "START LISTENER(L)", "strict:1"},
-		"missing flow":       {"", "ALTER FLOW(F) DESCR('x')", "strict:1"},
-		"password":           {"", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('secret')", "qmgrd diff shows why"},
-		"automatic failure":  {typo, "", ""},
-		"failed restriction": {typo + "ALTER AUTHINFO(TYPO) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED)", "", "auto:2 would fail"},
-		"earlier script":     {"DEFINE QLOCAL(TYPO)", typo, ""},
-		"inserts":            {"", "DEFINE QLOCAL(+QMNAME+.+SITE+)\nALTER QLOCAL(QM1.EAST) MAXDEPTH(9)", ""},
-		"flow":               {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\n" + flowInput + "\nSTART FLOW(F)", ""},
-		"faulty flow":        {"", "DEFINE FLOW(F)\nSTART FLOW(F)", "strict:2"},
+		"missing queue":       {"", "* comment\n" + typo, "strict:2 would fail: AMQ8147E"},
+		"missing listener":    {"", "START LISTENER(L)", "strict:1"},
+		"missing flow":        {"", "ALTER FLOW(F) DESCR('x')", "strict:1"},
+		"password":            {"", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('secret')", "qmgrd diff shows why"},
+		"automatic failure":   {typo, "", ""},
+		"failed restriction":  {typo + "ALTER AUTHINFO(TYPO) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED)", "", "auto:2 would fail"},
+		"wrong encoding":      {"DEFINE QLOCAL(A) DESCR('caf\xe9')\n", typo, "strict:1 would fail"},
+		"encoded restriction": {"ALTER AUTHINFO(A) DESCR('caf\xe9') CHCKCLNT(REQUIRED)", "", "auto:1 would fail: the text is not UTF-8"},
+		"earlier script":      {"DEFINE QLOCAL(TYPO)", typo, ""},
+		"inserts":             {"", "DEFINE QLOCAL(+QMNAME+.+SITE+)\nALTER QLOCAL(QM1.EAST) MAXDEPTH(9)", ""},
+		"flow":                {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\n" + flowInput + "\nSTART FLOW(F)", ""},
+		"faulty flow":         {"", "DEFINE FLOW(F)\nSTART FLOW(F)", "strict:2"},
 		"actions": {"", "DEFINE SERVICE(S) STARTCMD('/missing')\nSTART SERVICE(S)\nREFRESH SECURITY\nDISPLAY CHSTATUS(*)\n" +
 			"START CHINIT\nREFRESH CLUSTER(C)\nCLEAR QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)", ""},
 		"security": {"", "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)\nALTER QMGR CONNAUTH(' ')\n" +

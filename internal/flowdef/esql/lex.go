@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // The lexer: a source becomes a slice of tokens, which the parser looks into as far as it likes.
@@ -128,6 +130,11 @@ func (l *lexer) space() (token, bool) {
 			if n < 0 {
 				n = len(l.src) - l.off
 			}
+			if strings.Contains(strings.TrimRight(l.src[l.off:l.off+n], "\r"), "\r") { // the comment would hide the lines after it
+				bad := token{kind: tBad, text: textfile.ErrLoneCR.Error(), off: l.off, pos: l.pos(l.off), end: l.off + n}
+				l.off += n
+				return bad, false
+			}
 			l.off += n
 		case c == '/' && l.peek(1) == '*':
 			start := token{kind: tBad, text: "a comment /* without a closing */", off: l.off, pos: l.pos(l.off)}
@@ -139,7 +146,7 @@ func (l *lexer) space() (token, bool) {
 			l.newlines(from)
 		default:
 			r, n := utf8.DecodeRuneInString(l.src[l.off:])
-			if !unicode.IsSpace(r) {
+			if !unicode.IsSpace(r) && r != '\ufeff' {
 				return token{}, true
 			}
 			l.off += n
@@ -194,7 +201,7 @@ func (l *lexer) quoted(t *token, q byte) {
 	}
 	l.newlines(from)
 	if !utf8.ValidString(t.text) {
-		t.kind, t.text = tBad, "bytes that are not UTF-8: save the source as UTF-8"
+		t.kind, t.text = tBad, textfile.ErrEncoding.Error()
 	}
 }
 
@@ -272,8 +279,10 @@ func (l *lexer) wordOrPunct(t *token) {
 	if !strings.ContainsRune("()[]{}.,;:=<>+-*/", r) || r == utf8.RuneError {
 		t.kind = tBad
 		switch r {
-		case utf8.RuneError:
-			t.text = "bytes that are not UTF-8: save the source as UTF-8"
+		case utf8.RuneError, 0:
+			t.text = textfile.ErrEncoding.Error()
+		case '\x1a':
+			t.text = textfile.ErrCtrlZ.Error()
 		case '!':
 			t.text = "!: not equal is written <>"
 		default:

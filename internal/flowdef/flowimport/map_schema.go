@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // maxSchemaSteps bounds the definitions that make up one type, which may refer to each other in a cycle.
@@ -204,7 +206,7 @@ func (s *schemas) addJSON(f *file) {
 	root := &jsonSchema{}
 	err := f.load()
 	if err == nil {
-		err = json.Unmarshal([]byte(f.text), root)
+		err = cmp.Or(textfile.CheckEncoding(f.text), json.Unmarshal([]byte(f.text), root))
 	}
 	if _, partly := errors.AsType[*json.UnmarshalTypeError](err); err != nil && !partly {
 		s.report.errorf(f.start(), "%v", err)

@@ -7,6 +7,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/htmlindex"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // Limits of one XML file.
@@ -30,7 +35,16 @@ func parseXML(f *file, problems *Problems) *element {
 		problems.blockf(f.start(), unreadable, "%v", err)
 	}
 	d := xml.NewDecoder(strings.NewReader(f.text))
-	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // already UTF-8
+	d.CharsetReader = func(declared string, r io.Reader) (io.Reader, error) {
+		if utf8.ValidString(f.text) { // for example, it had the mark of UTF-16
+			return r, nil
+		}
+		charset, err := htmlindex.Get(declared)
+		if err != nil {
+			return nil, textfile.ErrEncoding
+		}
+		return charset.NewDecoder().Reader(r), nil
+	}
 	document, err := readElements(d, f.name)
 	if err != nil {
 		line, column := d.InputPos()

@@ -99,7 +99,8 @@ func TestJSONCommandsAsToolsSendThem(t *testing.T) {
 	command(t, s, "DEFINE CHANNEL(C) CHLTYPE(SVRCONN)")
 	const start = `{"type":"runCommandJSON",`
 	for _, c := range [][2]string{
-		{start + `"command":"alter","qualifier":"channel","name":"C","parameters":{"descr":"caf` + "\xe9" + `"}}`, `"overallReasonCode":0`},
+		{start + `"command":"alter","qualifier":"channel","name":"C","parameters":{"descr":"caf` + "\xe9" + `"}}`, "not UTF-8"},
+		{start + `"command":"alter","qualifier":"channel","name":"C","parameters":{"descr":"café"}}`, `"overallReasonCode":0`},
 		{"\ufeff" + start + `"command":"display","qualifier":"channel","name":"C"}`, `"descr":"café"`},
 		{start + `"command":"display","qualifier":"cmdserv"}`, `[{"completionCode":0,"reasonCode":0,"message":["Command server status: STOPPED"]}]`},
 	} {

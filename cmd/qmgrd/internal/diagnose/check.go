@@ -46,6 +46,7 @@ func CheckCommand(e *cli.Env) *cobra.Command {
 				warnings = append(warnings, "the selectors of subscriptions were not checked: "+err.Error())
 			}
 			warnings = append(warnings, daemon.IssuerWarnings(dir, args[0])...)
+			warnings = append(warnings, daemon.TextWarnings(dir, args[0])...)
 			if qmdir.NeverJoined(dir, args[0]) {
 				warnings = append(warnings, "this instance is empty, because it has not received the group's data yet")
 			}

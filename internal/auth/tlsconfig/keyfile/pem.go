@@ -26,7 +26,7 @@ var joinedBlocks = strings.NewReplacer("----------BEGIN ", "-----\n-----BEGIN ",
 // NormalizePEM prepares text for encoding/pem, which skips an indented or joined block without an error.
 func NormalizePEM(data []byte) (text []byte, isPEM bool) {
 	var b strings.Builder
-	for line := range strings.Lines(textfile.Normalize(data)) {
+	for line := range strings.Lines(textfile.DecodeLegacy(data)) {
 		b.WriteString(joinedBlocks.Replace(strings.Join(strings.FieldsFunc(line, textfile.IsSpace), " ")))
 		b.WriteByte('\n')
 	}

@@ -28,7 +28,7 @@ func EncodeStash(password string) []byte {
 
 // DecodeStash returns the password in a stash file.
 func DecodeStash(data []byte) (string, error) {
-	words := strings.Fields(textfile.Normalize(data))
+	words := strings.Fields(textfile.DecodeLegacy(data))
 	if len(words) == 0 {
 		return "", errors.New("stash files (.sth) must not be empty: write it again with runmqakm -keydb -stashpw")
 	}

@@ -83,7 +83,7 @@ func (s *settings) readIni() error {
 		if _, err := os.Stat(name); err != nil && named == "" {
 			continue
 		}
-		content, err := textfile.ReadFile(name)
+		content, err := textfile.ReadFile(name, textfile.INIComment)
 		if err != nil {
 			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%w", err)
 		}

@@ -30,8 +30,10 @@ type Port struct{ Setting, Address string }
 type Needs struct {
 	Scripts []string // files
 	Lenient bool     // a syntax error in them does not end the start
-	Ports   []Port
-	Missing []error // what the caller has found while it listed those
+	// Automatic are those of Scripts in which a wrong encoding counts as a failed command, not as a syntax error.
+	Automatic []string
+	Ports     []Port
+	Missing   []error // what the caller has found while it listed those
 
 	Serving     *Serving // nil if it is unknown
 	NoAutoStart bool     // the start would run no listener or service
@@ -85,7 +87,7 @@ func (s *slowCheck) result(try func() error) error {
 func (c *Checker) Check(ctx context.Context, needs Needs) (r Report) {
 	faults, set := append(slices.Clone(needs.Missing), c.checkReplicationKeys()), settings{}
 	for _, name := range needs.Scripts {
-		faults = append(faults, c.checkScript(ctx, name, needs.Lenient, set))
+		faults = append(faults, c.checkScript(ctx, name, needs, set))
 	}
 	for _, port := range needs.Ports {
 		faults = append(faults, c.checkPort(port, needs.Serving))

@@ -30,6 +30,18 @@ func TestScriptsAreCheckedAgainWhenTheyChange(t *testing.T) {
 	}
 }
 
+func TestWrongEncodingEndsAStartOnlyInAnExplicitScript(t *testing.T) {
+	scripts := []string{filepath.Join(t.TempDir(), "config.mqsc")}
+	if err := os.WriteFile(scripts[0], []byte("DEFINE QLOCAL(A) DESCR('caf\xe9')\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	automatic := new(Checker).Check(t.Context(), Needs{Scripts: scripts, Automatic: scripts}).Problem()
+	explicit := new(Checker).Check(t.Context(), Needs{Scripts: scripts}).Problem()
+	if automatic != "" || !strings.Contains(explicit, "line 1") {
+		t.Errorf("automatic: %q, explicit: %q", automatic, explicit)
+	}
+}
+
 func TestWhatTheServingInstanceUsesIsTried(t *testing.T) {
 	listeners := []Listener{{"LISTENER", "L", "", "1414"}}
 	option := []Port{{"--listen", "[::1]:1414"}}

@@ -18,9 +18,10 @@ import (
 
 // script is a start-up script that has been read.
 type script struct {
-	version fileVersion
-	lenient bool
-	set     settings
+	version   fileVersion
+	lenient   bool
+	automatic bool
+	set       settings
 }
 
 type fileVersion struct {
@@ -38,7 +39,7 @@ type setting struct{ object, name, attribute string }
 var checkedAttributes = []string{"SSLKEYR", "CERTLABL", "KEYRPWD", "PORT", "IPADDR", "LOCLADDR", "STARTCMD"}
 
 // checkScript adds the script's settings to set.
-func (c *Checker) checkScript(ctx context.Context, name string, lenient bool, set settings) error {
+func (c *Checker) checkScript(ctx context.Context, name string, needs Needs, set settings) error {
 	info, err := os.Stat(name)
 	if err != nil {
 		return fmt.Errorf("start-up script: %w", err)
@@ -47,7 +48,7 @@ func (c *Checker) checkScript(ctx context.Context, name string, lenient bool, se
 		return nil
 	}
 	if version := (fileVersion{info.Size(), info.ModTime(), info.Mode()}); c.scripts[name].version != version {
-		s := script{version, lenient, settings{}}
+		s := script{version, needs.Lenient, slices.Contains(needs.Automatic, name), settings{}}
 		if err := s.read(ctx, name, c.InGroup); err != nil {
 			return err
 		}
@@ -88,8 +89,8 @@ type noted struct{}
 func (noted) Wait(context.Context) *attr.Reply { return &attr.Reply{} }
 
 // Command ends the run at a syntax error. It does not quote the command, which may have a password.
-func (s script) Command(_ *mqsc.Source, _ *attr.Reply, syntax *mqsc.SyntaxError) error {
-	if syntax == nil || s.lenient {
+func (s script) Command(src *mqsc.Source, _ *attr.Reply, syntax *mqsc.SyntaxError) error {
+	if syntax == nil || s.lenient || s.automatic && src.CheckForm() != nil {
 		return nil
 	}
 	return fmt.Errorf("line %d has a syntax error, which runmqsc -v explains", syntax.Line)

@@ -37,7 +37,7 @@ func ReadJSON(r *http.Request, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if body, err = textfile.JSON(body); err != nil {
+	if body, err = textfile.Decode(body); err != nil {
 		return nil, Refuse("MQWB9103E", "the body is not JSON: %v", err)
 	}
 	return body, nil

@@ -158,7 +158,7 @@ func (c Config) Path(name string) string { return filepath.Join(c.Dir, name) }
 // Load reads the configuration in a group directory.
 func Load(dir string) (Config, error) {
 	path := filepath.Join(dir, configFile)
-	text, err := textfile.ReadFile(path)
+	text, err := textfile.ReadLegacyFile(path)
 	if err != nil {
 		return Config{}, err
 	}

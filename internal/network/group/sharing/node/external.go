@@ -27,7 +27,7 @@ type external struct {
 
 func (c Config) externalSettings() (settings clientv3.Config, err error) {
 	read := func(path string) []byte {
-		text, readErr := textfile.ReadFile(path)
+		text, readErr := textfile.ReadLegacyFile(path)
 		err = cmp.Or(err, readErr)
 		return []byte(text)
 	}

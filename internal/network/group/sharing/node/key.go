@@ -51,7 +51,7 @@ func (c Config) installKey(from string) (err error) {
 		key, err = generateKey(c.Group)
 	} else {
 		var text string
-		text, err = textfile.ReadFile(from)
+		text, err = textfile.ReadFile(from, nil)
 		key = []byte(text)
 	}
 	if err != nil {
