@@ -236,6 +236,43 @@ func TestStalledLinkEndsACommandAndItsLocks(t *testing.T) {
 	}
 }
 
+// Each command has had a reply when its link stalls, and then sends more.
+func TestStalledLinkEndsACommandThatSends(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	r := newRemoteRig(t)
+	r.patience = 10 * time.Minute
+	r.mqsc("DEFINE QLOCAL(Q) DEFPSIST(YES)")
+	var resume, finish []func()
+	for _, c := range []struct{ line, input, begun, outcome string }{
+		{"qmgrd put @ops Q --json", "a\n", "messageId", `accepted before the error: 1 message\).*message 2\b`},
+		{"runmqsc @ops", "PING QMGR\n", "AMQ8415I", "commands without a reply may have run"},
+	} {
+		cmd := r.command(c.line)
+		input, err := cmd.StdinPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		running := r.start(cmd)
+		fmt.Fprint(input, c.input)
+		testnet.Eventually(t, c.line, func() bool { return strings.Contains(running.stdout.String(), c.begun) })
+		resume = append(resume, func() { fmt.Fprint(input, c.input) })
+		finish = append(finish, func() {
+			if got := running.wait(); got.code == 0 || !regexp.MustCompile("no reply arrived for.*"+c.outcome).MatchString(got.stderr) {
+				t.Errorf("%s: %v", c.line, got)
+			}
+		})
+	}
+	r.link.Mute(true, true)
+	for _, step := range append(resume, finish...) {
+		step()
+	}
+	testnet.Eventually(t, "the end of the put", func() bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS(Q) OPPROCS"), "OPPROCS(0)") })
+	if put := r.must("qmgrd get QM1 Q", ""); put != "a\n" {
+		t.Errorf("the queue has %q", put)
+	}
+}
+
 func TestReaderMayPauseForTwoMinutes(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

@@ -95,7 +95,7 @@ func damageFindings(about diagnosis.Finding, subject, remedy string, damaged, re
 		f := about.WithWarning(fmt.Sprintf("the data is damaged in %s (records: %d); see AMQ7048W in its error log; %s",
 			subject, damaged, remedy))
 		f.Severe, f.Problem = true, diagnosis.DamagedData
-		f.Cause = fmt.Sprintf("%d of the stored records cannot be read; see the error log; %s", damaged, remedy)
+		f.Cause = fmt.Sprintf("%d of the stored records cannot be read; see qmgrd log; %s", damaged, remedy)
 		list = append(list, f)
 	}
 	if repairs > 0 {

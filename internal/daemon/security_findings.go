@@ -34,7 +34,7 @@ func limitWarnings(findings []diagnosis.Finding) []diagnosis.Finding {
 		findings[i].Warning = ""
 	}
 	if more := len(findings) - maxCertificateWarnings; more > 0 {
-		findings[maxCertificateWarnings].Warning = fmt.Sprintf("%d more certificates are not valid or expire soon; see the error log", more)
+		findings[maxCertificateWarnings].Warning = fmt.Sprintf("%d more certificates are not valid or expire soon; see qmgrd log", more)
 	}
 	return findings
 }

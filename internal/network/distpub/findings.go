@@ -106,7 +106,7 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 		case r.Status == "REFUSED" && admin:
 			f.Cause = "it has refused this child: " + state.Parent.Refusal
 		case r.Status == "REFUSED":
-			f.Cause = "it has refused this child; the error log has the cause"
+			f.Cause = "it has refused this child; qmgrd log has the cause"
 		case r.Status == "STARTING" && r.Type == "PARENT" && !state.Serving().Active:
 			f.Severe, f.Cause = false, "it has not answered; check the channels in both directions, and its PSMODE; "+withoutParent
 		default:

@@ -136,7 +136,7 @@ func (s *Set) Findings(admin bool) (list []diagnosis.Finding) {
 		if failure == nil {
 			continue
 		}
-		cause, next := "the error log has the cause", "check PORT and LOCLADDR, then run START CHANNEL"
+		cause, next := "qmgrd log has the cause", "check PORT and LOCLADDR, then run START CHANNEL"
 		if admin {
 			cause = failure.Error()
 		}

@@ -36,7 +36,7 @@ func TopCommand(e *cli.Env) *cobra.Command {
 		Example: cli.Examples("qmgrd top QM1", "qmgrd top QM1 --once --sort depth"),
 		Long: "top shows connections, commits and disk syncs per second, the number of topics and its growth rate,\n" +
 			"what needs attention and why, and the busiest queues and topics. It refreshes every second.\n" +
-			"Empty, idle SYSTEM queues appear only with a filter or --json.\n\n" +
+			"Empty, idle SYSTEM queues appear only with a filter or --json. For earlier problems, read the error log with qmgrd log.\n\n" +
 			top.Keys + "\n\nWith --once it prints one snapshot and exits; with --json it prints one line of JSON per interval.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
