@@ -179,8 +179,8 @@ func TestConversionThatDoesNotFitChangesNothing(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []StopMode{Immediate, Preempt} {
 		h, disk := smallDisk(t)
-		s, tx, body := h.openOrdinary(), &Tx{}, numberedBody(1, 400_000)
-		for q := range QID(100) {
+		s, tx, body := h.openOrdinary(), &Tx{}, numberedBody(1, 4_200_000) // it gets a big file, which the conversion must copy
+		for q := range QID(10) {
 			tx.Put(q+3, 1, Rec{Head: []byte("head"), Body: body, Persistent: true})
 		}
 		h.ok(errors.Join(s.Submit(tx).Wait(t.Context()), s.Close(mode, nil)))
@@ -202,7 +202,7 @@ func TestConversionThatDoesNotFitChangesNothing(t *testing.T) {
 		disk.SetRoom(-1)
 		h.ok(errors.Join(s.Close(Immediate, keepAll), h.convert()))
 		active := h.activateWith(ampleReplicaSpace())
-		for q := range QID(100) {
+		for q := range QID(10) {
 			if got, err := active.Read(q+3, 1); err != nil || string(got.Body) != string(body) {
 				t.Fatalf("the message on queue %d differs: %v", q+3, err)
 			}

@@ -44,12 +44,6 @@ func PinnedFiles(s Store) int { return len(s.(*logStore).state.pins.ids()) }
 // OpenPinnedFiles counts the pinned files that gets have left open.
 func OpenPinnedFiles(s Store) int { return len(s.(*logStore).state.openPinned.files) }
 
-// HasRefBucket reports whether a queue has a bucket of references, even an empty one.
-func HasRefBucket(s Store, q QID) (has bool) {
-	_ = s.(*logStore).state.view(func(tx *bolt.Tx) error { has = tx.Bucket(queueBucket(bucketRef, q)) != nil; return nil })
-	return has
-}
-
 // Receive accepts only an intact export.
 var Receive = Terms{}.Receive
 

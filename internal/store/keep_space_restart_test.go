@@ -176,7 +176,7 @@ func TestFailedConversionKeepsTheSpaceOfRestoredMessages(t *testing.T) {
 					t.Fatalf("stopped in place: %t", inPlace)
 				}
 				r.open()
-				_, err := r.s.prepareStateFile(false)
+				_, err := r.s.prepareStateFile()
 				r.ok(err)
 				r.s.reviewSpace()
 				saved := 0

@@ -237,7 +237,7 @@ func TestPatchesInAReplicatedStore(t *testing.T) {
 	h.requireFormatFile(formatPatched)
 	noErrors(t, Replicate(h.opt, Applied{Index: 1, Term: 1}))
 	h.reopen()
-	h.requireFormatFile(formatReplicated) // a start would raise it for a shared header
+	h.requireFormatFile(formatReplicatedPinned) // a start would raise it for a shared header
 	requirePublications(t, h.s, 1, 2, 3, 4, 5)
 }
 

@@ -99,7 +99,7 @@ func TestReplicaSnapshotCarriesPinnedBodies(t *testing.T) {
 		t.Fatal(problems, err)
 	}
 	h.ok(Replicate(h.opt, Applied{Index: 1, Term: 1}))
-	h.requireFormatFile(formatReplicated)
+	h.requireFormatFile(formatReplicatedPinned)
 	h.reopen()
 	h.requireSeqs(want...)
 }

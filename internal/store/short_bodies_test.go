@@ -146,16 +146,16 @@ func TestDamagedShortBodyCostsOneMessage(t *testing.T) {
 	}
 }
 
-func TestConversionChecksTheSpaceForShortBodies(t *testing.T) {
+func TestConversionNeedsNoSpaceForShortBodies(t *testing.T) {
 	disk := errfs.New(vfs.OS())
 	o := defaultSizes(disk, scratch(t))
 	s := mustOpen(t, o)
 	putShort(t, s, 1, 5000, 2048)
 	noError(t, s.Close(store.Quiesce, nil))
 	disk.SetRoom(6 << 20)
-	err := store.Replicate(o, store.Applied{Index: 1, Term: 1})
-	if copied := store.BodyRecords(mustOpen(t, o), 1); !errors.Is(err, store.ErrFull) || copied > 0 {
-		t.Errorf("%d bodies were copied: %v", copied, err)
+	noError(t, store.Replicate(o, store.Applied{Index: 1, Term: 1}), intact(o), store.Unreplicate(o))
+	if copied := store.BodyRecords(mustOpen(t, o), 1); copied > 0 {
+		t.Errorf("%d bodies were copied", copied)
 	}
 }
 
