@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/network/group/direct"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
@@ -13,6 +14,7 @@ import (
 func TestToolsShowThePathOfEachMessage(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
+	setDirect(t, direct.Off, a, b) // otherwise the second small message could go directly
 	p := &paths{TB: t, a: a, b: b}
 	p.reset()
 	next := a.Trace("queue=RQ1")
