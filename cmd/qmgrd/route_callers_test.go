@@ -131,13 +131,14 @@ const (
 var admittedUsers = map[string][]string{
 	anyCaller: {"GET /{$}|/healthz|/readyz|/console/{$}|/ibmmq/console/{$}|/console/login/{file}", "POST " + restBase + "/login"},
 	anyUser: {"GET|DELETE " + restBase + "/login", "GET /unknown|/console/app/{file}|/qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure|/qmgrd/moment",
+		"GET /qmgrd/permitted",
 		"GET|POST|PUT|PATCH|DELETE /flows/{path...}", // no flow has the path, and only version 1 has the resources that follow
 		"GET /ibmmq/rest/v2/admin/qmgr/{qm}/queue|/ibmmq/rest/v2/admin/qmgr/{qm}/queue/{q}",
 		"GET /ibmmq/rest/v3/admin/qmgr/{qm}/queue|/ibmmq/rest/v3/admin/qmgr/{qm}/queue/{q}"},
 	"messaging readonly admin": {"GET " + restBase + "/admin/qmgr", "GET " + restBase + "/admin/qmgr/{qm}",
 		"GET " + restBase + "/admin/installation", "GET " + restBase + "/admin/installation/{name}"},
 	"readonly admin": {"GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue|/ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}",
-		"POST " + restBase + "/admin/action/qmgr/{qm}/mqsc", "POST /qmgrd/network", "GET /qmgrd/export|/qmgrd/changes",
+		"POST " + restBase + "/admin/action/qmgr/{qm}/mqsc", "POST /qmgrd/network|/qmgrd/consequences", "GET /qmgrd/export|/qmgrd/changes",
 		"GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes|/qmgrd/overview",
 		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history"},
 	"messaging admin": {"GET|POST|DELETE " + restBase + "/messaging/qmgr/{qm}/queue/{q}/message",

@@ -99,10 +99,17 @@ func (s *session) runCommands(ctx context.Context, tt lineReader, lines []string
 	s.keepForEditor(lines, ended)
 	failed, last := total.Failed, ended[len(ended)-1].Text
 	send := func() { total = s.typed(ctx, tt, lines, total) }
+	consequences := ""
+	if len(ended) == 1 {
+		consequences = s.consequences(ctx, tt, last)
+	}
 	if len(ended) == 1 && isDisplay(last) {
 		s.query(tt, send)
 	} else {
 		s.timed(send)
+	}
+	if total.Failed == failed {
+		fmt.Fprint(s.out, consequences)
 	}
 	if total.Failed > failed && len(ended) == 1 && !s.unanswered {
 		s.hintName(last)

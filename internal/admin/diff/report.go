@@ -20,6 +20,7 @@ type Report struct {
 	Uncertain    []Note    `json:"uncertain"` // commands whose effect may differ from the prediction
 	NotRun       []Note    `json:"notRun"`    // commands that change no definition
 	Discards     []Discard `json:"discards,omitempty"`
+	Consequences []Note    `json:"consequences,omitempty"` // for authority, topics and the other members of a group
 }
 
 func newReport(queueManager string) *Report {
@@ -121,7 +122,8 @@ func (r *Report) WriteText(w io.Writer) error {
 	for _, section := range []struct {
 		title string
 		notes []Note
-	}{{"Would fail", r.Failures}, {"Warnings", r.Warnings}, {"Uncertain", r.Uncertain}, {"Not run", r.NotRun}} {
+	}{{"Would fail", r.Failures}, {"Warnings", r.Warnings}, {"Consequences", r.Consequences},
+		{"Uncertain", r.Uncertain}, {"Not run", r.NotRun}} {
 		if len(section.notes) > 0 {
 			line("%s:", section.title)
 		}

@@ -206,24 +206,27 @@ func (x *Request) Require(objType, name string, a auth.Auth) *attr.Reply {
 }
 
 func (x *Request) requireNeed(n *access.Need) *attr.Reply {
-	var lacks auth.Auth
-	var by []string
-	if n.Topic != "" || n.Type == "TOPIC" && n.Name == "" {
-		for _, name := range x.m.Subscriptions().TopicPath(n.Topic) {
-			n.Name = name
-			l, b := x.m.Access().Missing(&x.id, n)
-			if l == 0 {
-				return nil
-			}
-			lacks, by = l, append(by, b...)
-		}
-	} else {
-		lacks, by = x.missing(n)
-	}
+	lacks, by := x.lacking(n)
 	if lacks == 0 {
 		return nil
 	}
 	return x.denied(n, lacks, by)
+}
+
+// lacking is missing, but also takes a topic string, for which any topic object at or above it is enough.
+func (x *Request) lacking(n *access.Need) (lacks auth.Auth, by []string) {
+	if n.Topic == "" && (n.Type != "TOPIC" || n.Name != "") {
+		return x.missing(n)
+	}
+	for _, name := range x.m.Subscriptions().TopicPath(n.Topic) {
+		n.Name = name
+		l, b := x.m.Access().Missing(&x.id, n)
+		if l == 0 {
+			return 0, nil
+		}
+		lacks, by = l, append(by, b...)
+	}
+	return lacks, by
 }
 
 func (x *Request) denied(n *access.Need, lacks auth.Auth, by []string) *attr.Reply {

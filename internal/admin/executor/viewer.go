@@ -38,6 +38,12 @@ func (v Viewer) Sees(kind attr.Kind, name string) bool {
 	return lacks == 0
 }
 
+// Has reports whether the user has an authority. Nothing is logged if not.
+func (v Viewer) Has(n access.Need) bool {
+	lacks, _ := v.x.lacking(&n)
+	return lacks == 0
+}
+
 // FirstHidden returns the authority for an object that the user may not display, or nil if there is none. It leaves out
 // subscriptions, which the topic objects cover.
 func (v Viewer) FirstHidden() *access.Need {

@@ -75,12 +75,20 @@ func (ctl *Control) records() *recordTable {
 	for _, d := range ctl.host.Defs(objdef.ClassAuthrec) {
 		list = append(list, RecordOf(d))
 	}
-	s := &recordTable{recs: auth.NewRecords(list), names: ctl.directoryNames()}
-	s.names.LocalGroups = append(CreatorGroups(list), auth.AdminGroup)
-	s.recs.MatchDirectory(s.names)
+	s := ctl.newTable(list)
 	ctl.recs.Store(s)
 	return s
 }
+
+func (ctl *Control) newTable(list []auth.Record) *recordTable {
+	s := &recordTable{recs: auth.NewRecords(list), names: ctl.directoryNames()}
+	s.names.LocalGroups = append(CreatorGroups(list), auth.AdminGroup)
+	s.recs.MatchDirectory(s.names)
+	return s
+}
+
+// TableOf returns what AuthRecords would be with other records.
+func (ctl *Control) TableOf(list []auth.Record) *auth.Records { return ctl.newTable(list).recs }
 
 func (ctl *Control) directoryNames() auth.Names {
 	if sources := ctl.sources(); sources != nil && sources.DirectoryGroups {

@@ -83,7 +83,7 @@ var Commands = []Row{
 var Routes = []Row{
 	row(Public, 0, "GET /{$}|/healthz|/readyz|/console/{$}|/ibmmq/console/{$}|/console/login/{file}", "POST "+rest+"/login"),
 	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}", "GET /qmgrd/manual|/qmgrd/manual/text|/qmgrd/manual/figure",
-		"GET /qmgrd/moment"),
+		"GET /qmgrd/moment|/qmgrd/permitted"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr", "GET "+rest+"/admin/qmgr/{qm}",
 		"GET "+rest+"/admin/installation", "GET "+rest+"/admin/installation/{name}"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr/{qm}/queue", "GET "+rest+"/admin/qmgr/{qm}/queue/{q}"),
@@ -99,7 +99,7 @@ var Routes = []Row{
 	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
-	local(row(Shown, auth.Connect|auth.Display, "GET /qmgrd/export|/qmgrd/changes")),
+	local(row(Shown, auth.Connect|auth.Display, "GET /qmgrd/export|/qmgrd/changes", "POST /qmgrd/consequences")),
 	local(row(Every, auth.Connect|auth.Display, "GET /qmgrd/explain", "POST /qmgrd/diff|/qmgrd/drift")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/log/entries",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",

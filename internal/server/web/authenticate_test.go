@@ -137,9 +137,9 @@ func runCommand(text string) string {
 // Routes that match none of these are expected to be closed to all but administrators.
 var (
 	openToAnyone  = regexp.MustCompile(`^(GET /\{\$\}|GET /healthz|GET /readyz|GET (/ibmmq)?/console/(\{\$\}|login/.*)|POST .*/login)$`)
-	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/|^GET /qmgrd/(manual|moment)`)
+	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/|^GET /qmgrd/(manual|moment|permitted)`)
 	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues.*|qmgrd/topics.*|qmgrd/attributes|qmgrd/overview)$` +
-		`|^POST /qmgrd/network$|^GET /qmgrd/(export|changes)$`)
+		`|^POST /qmgrd/(network|consequences)$|^GET /qmgrd/(export|changes)$`)
 )
 
 func TestEveryRouteChecksItsCaller(t *testing.T) {

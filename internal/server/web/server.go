@@ -256,6 +256,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET "+api.ExportPath, s.getExport)
 	handle("POST "+api.DiffPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
+	handle("POST /qmgrd/consequences", exchange.RequireCSRFHeader(s.postConsequences))
 	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))
 	handle("GET "+api.ChangesPath, s.getChanges)
 	handle("GET "+api.LogEntriesPath, s.getLogEntries)

@@ -82,7 +82,8 @@ func AuditEntry(log *zerolog.Logger, r *http.Request, user string) *zerolog.Even
 
 // LogAdminRequest records a change that is not an MQSC command.
 func LogAdminRequest(log *zerolog.Logger, r *http.Request) {
-	if user := IdentityOf(r).User; Audited(r) && r.Method != http.MethodGet && !strings.HasSuffix(r.Pattern, "/mqsc") {
+	reads := r.Method == http.MethodGet || r.Pattern == "POST /qmgrd/consequences"
+	if user := IdentityOf(r).User; Audited(r) && !reads && !strings.HasSuffix(r.Pattern, "/mqsc") {
 		AuditEntry(log, r, user).Msgf("user %q at %s requested %s %.300s", user, r.RemoteAddr, r.Method, r.URL.RequestURI())
 	}
 }
