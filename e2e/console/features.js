@@ -456,7 +456,7 @@ test('markup stays text', async () => {
   await page.click('dd button');
   await literal('dialog pre');
   await open(page, `topics?topic=${encodeURIComponent(`x${MARKUP}`)}`);
-  await literal('[role=alert]');
+  await literal('section:has-text("Nothing keeps") p');
   await page.request.post(`${qm.url}/ibmmq/rest/v2/login`, { data: { username: MARKUP, password: 'x' } });
   await open(page, 'log');
   await literal('td');
@@ -521,7 +521,7 @@ test('a monitoring user sees depths but no messages', async () => {
   await see(page, '[role=alert]', 'password is wrong');
   await submitLogin(page, home, 'watcher');
   await page.click('a:text("SECRET")');
-  await see(page, 'main', 'Depth 1 of', 'MQOPEN of SECRET', 'MQRC_NOT_AUTHORIZED');
+  await see(page, 'main', 'Depth 1 of', 'you need BROWSE authority');
   assert.doesNotMatch(await page.innerText('main'), /order/);
   await page.keyboard.press('3');
   await see(page, '.notice', 'The picture is incomplete');

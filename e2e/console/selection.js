@@ -267,7 +267,7 @@ test('the remedy for retained publications is refused if there are more than it 
   await refusedUntilRaised(() => retain(3));
 });
 
-test("a remedy keeps to its button's number, although the branch has grown since", async () => {
+test('a remedy keeps to the number in its dialog, which counts the branch again', async () => {
   /** @param {number} n */
   const retain = n => qm.qmgrd('publish', [`gauges/${n}`, '--retain'], 'value');
   range(1, 2).forEach(retain);
@@ -277,7 +277,9 @@ test("a remedy keeps to its button's number, although the branch has grown since
     return route.continue();
   }, { times: 1 });
   await press('Clear 2 retained publications');
-  await run('Run and discard up to 2 messages', 'messages to discard: 3, but the limit is 2; discarded: 0', '[role=alert]');
+  await see(page, 'dialog h2', 'Clear 3 retained publications');
+  retain(4);
+  await run('Run and discard up to 3 messages', 'messages to discard: 4, but the limit is 3; discarded: 0', '[role=alert]');
   await page.keyboard.press('Escape');
 });
 

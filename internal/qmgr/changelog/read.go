@@ -25,6 +25,7 @@ const MaxEntries = 100_000
 type Query struct {
 	Object string // a name or a record's profile, which may end in an asterisk; blank selects all
 	Origin string // blank selects all
+	Type   string // blank selects all
 	Since  time.Time
 	Limit  int
 	Sees   func(kind attr.Kind, name string) bool // nil selects all
@@ -92,7 +93,7 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 		if e.Time.Before(q.Since) || q.Origin != "" && e.Origin != q.Origin || q.Object != "" && !objdef.Generic(q.Object, cmp.Or(e.Object, e.Name)) {
 			continue
 		}
-		if q.Sees != nil && !q.Sees(attr.Kind(e.Type), e.Name) {
+		if q.Type != "" && e.Type != q.Type || q.Sees != nil && !q.Sees(attr.Kind(e.Type), e.Name) {
 			continue
 		}
 		found = append(found, e)

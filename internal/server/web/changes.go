@@ -22,8 +22,8 @@ func (s *Server) getChanges(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(limitErr, sinceErr); err != nil {
 		return err
 	}
-	page, err := s.opt.Changes.Read(changelog.Query{Object: q.Get("object"), Since: time.UnixMilli(since), Limit: int(limit),
-		Sees: executor.NewViewer(s.opt.Manager, exchange.IdentityOf(r)).Sees})
+	page, err := s.opt.Changes.Read(changelog.Query{Object: q.Get("object"), Type: q.Get("type"), Since: time.UnixMilli(since),
+		Limit: int(limit), Sees: executor.NewViewer(s.opt.Manager, exchange.IdentityOf(r)).Sees})
 	if err == nil {
 		exchange.WriteJSON(w, http.StatusOK, page)
 	}

@@ -49,6 +49,7 @@ type View struct {
 	Memory   *pubsub.Pressure `json:"memory,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Advice   []string         `json:"advice,omitempty"` // for the rows that no branch holds
+	Leaks    []Leak           `json:"leaks,omitempty"`  // those rows
 }
 
 // Of counts a branch. The caller has checked the user's authority.
@@ -79,6 +80,9 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 			if row := &v.Rows[i]; row.Example != "" {
 				v.Advice = append(v.Advice, fmt.Sprintf("For the %s branches such as '%s', %s.", number(int64(row.Branches)),
 					shorten(row.Example, 200), MatchCommand(m.Name(), row.Pattern)))
+				if leak, found := leakOf(row); found {
+					v.Leaks = append(v.Leaks, leak)
+				}
 			}
 		}
 		v.Memory = new(m.Topics().Pressure())

@@ -351,6 +351,9 @@ func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 		const command = "run qmgrd topics QM1 --match TEXT --remedy, where TEXT is"
 		r.want(r.findings(), "topics to the first level (such as cart.", command)
 		r.want(strings.Join(r.view("").Advice, " "), "For the 301 branches such as 'cart.", command)
+		if leaks := r.view("").Leaks; len(leaks) != 1 || leaks[0].Match != "cart." {
+			t.Errorf("leaks: %v", leaks)
+		}
 		r.subscribe("audit", "cart.audit", "audit")
 		r.disconnect("audit")
 		r.publish("shop", "cart.\x1b", 1)

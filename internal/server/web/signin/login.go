@@ -87,7 +87,7 @@ func (t *loginTable) removeAll(user access.Login) {
 // cookieUser returns the user of a valid login cookie. Changing, disabling or deleting a user ends that user's logins for good.
 // The error is an outage of the directory.
 func (s *Service) cookieUser(r *http.Request) (user access.Login, valid bool, outage error) {
-	for _, cookie := range r.CookiesNamed(loginCookie) {
+	for _, cookie := range s.cookiesOf(r) {
 		l, ok := s.logins.find(cookie.Value, s.opt.Clock.Now())
 		if !ok {
 			continue
@@ -103,8 +103,22 @@ func (s *Service) cookieUser(r *http.Request) (user access.Login, valid bool, ou
 	return access.Login{}, false, outage
 }
 
-func setLoginCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {
-	http.SetCookie(w, &http.Cookie{Name: loginCookie, Value: token, Path: "/", MaxAge: maxAge,
+// cookiesOf returns the cookies that can hold a login to this server.
+func (s *Service) cookiesOf(r *http.Request) []*http.Cookie {
+	return append(r.CookiesNamed(s.ownCookie), r.CookiesNamed(loginCookie)...)
+}
+
+// cookieName returns the name of the cookie that a login or logout sets. A browser shares cookies between the ports of a host,
+// so the console asks for a name that no other queue manager uses.
+func (s *Service) cookieName(r *http.Request) string {
+	if r.URL.Query().Get("cookie") == "own" {
+		return s.ownCookie
+	}
+	return loginCookie
+}
+
+func (s *Service) setLoginCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {
+	http.SetCookie(w, &http.Cookie{Name: s.cookieName(r), Value: token, Path: "/", MaxAge: maxAge,
 		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 }
 
@@ -124,7 +138,7 @@ func (s *Service) postLogin(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.logLogin(r, user.User, "form")
 	token := s.logins.add(login{user: user}, s.opt.Clock.Now())
-	setLoginCookie(w, r, token, int(loginLifetime.Seconds()))
+	s.setLoginCookie(w, r, token, int(loginLifetime.Seconds()))
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -149,10 +163,10 @@ func (s *Service) getLogin(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Service) deleteLogin(w http.ResponseWriter, r *http.Request) error {
-	for _, cookie := range r.CookiesNamed(loginCookie) {
+	for _, cookie := range s.cookiesOf(r) {
 		s.logins.remove(cookie.Value)
 	}
-	setLoginCookie(w, r, "", -1)
+	s.setLoginCookie(w, r, "", -1)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

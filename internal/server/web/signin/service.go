@@ -4,6 +4,7 @@
 package signin
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"net/http"
 	"sync/atomic"
@@ -35,10 +36,14 @@ type Service struct {
 	recent   recentLogins
 	checking [checkers]atomic.Int64 // password checks in progress
 	limiter  *loginLimiter
+
+	ownCookie string // see cookieName
 }
 
 // New returns the service for one HTTP server.
-func New(o Options) *Service { return &Service{opt: o, limiter: newLoginLimiter(o.Clock)} }
+func New(o Options) *Service {
+	return &Service{opt: o, limiter: newLoginLimiter(o.Clock), ownCookie: loginCookie + "_" + rand.Text()[:10]}
+}
 
 // Routes passes each route to handle, which applies access.Routes.
 func (s *Service) Routes(handle func(pattern string, h exchange.Handler)) {

@@ -15,6 +15,9 @@ export class ApiError extends Error {
   }
 }
 
+/** Reports whether a request may have been carried out although it failed: no reply of the queue manager has arrived. @param {unknown} error */
+export const isUnanswered = error => !(error instanceof ApiError) || error.status === 0;
+
 /** @param {Query} query */
 export function queryString(query) {
   const pairs = Object.entries(query).flatMap(([key, value]) => [value ?? []].flat().map(one => [key, String(one)]));
@@ -31,6 +34,7 @@ export async function send(method, path, body, type = 'application/json', cancel
   if (response.ok) return response;
   const problem = (await response.json().catch(() => undefined))?.error?.[0];
   if (response.status === 401 && session.canLogOut) location.reload(); // shows the login page
+  if (!problem && response.status >= 500) throw new ApiError(`A gateway has replied with HTTP status ${response.status}.`, 0);
   throw new ApiError(problem?.message ?? `HTTP status ${response.status}`, response.status, problem?.reasonCode);
 }
 
@@ -65,6 +69,16 @@ export async function get(path, query = {}) {
   return (await send('GET', path + queryString(query))).json();
 }
 
+/**
+ * Asks whether the user may browse a queue or read a retained publication. A refused attempt would be logged, and become a finding.
+ * @param {{queue: string} | {topic: string}} object
+ */
+export async function mayRead(object) {
+  /** @type {{permitted: boolean}} */
+  const { permitted } = session.admin ? { permitted: true } : await get('qmgrd/permitted', object);
+  return permitted;
+}
+
 export async function openSession() {
   /** @type {{user: {name: string, role: string[], authenticationMechanism: string}[]}} */
   const { user: [user] } = await get(`${REST}/login`);
@@ -89,7 +103,7 @@ export async function display(qualifier, name, parameters, responseParameters) {
   const reply = await (await send('POST', mqscPath(), JSON.stringify(command))).json();
   return reply.commandResponse.flatMap(({ parameters: row, message }) => {
     if (message?.[0].startsWith('AMQ8405')) throw new ApiError(message.join(' '), 400);
-    return row ? [Object.fromEntries(Object.entries(row).map(([key, value]) => [key, String(value).trim()]))] : [];
+    return row ? [Object.fromEntries(Object.entries(row).map(([key, value]) => [key, String(value).trimEnd()]))] : [];
   });
 }
 

@@ -1,8 +1,8 @@
 // What the branches of the topic tree cost, and their remedies. The queue manager counts and words both, as for qmgrd topics.
-import { ApiError, get } from './api.js';
+import { ApiError, get, mayRead } from './api.js';
 import { askCommands, withMessages } from './command.js';
 import { h } from './dom.js';
-import { bytes, duration, number, visible } from './format.js';
+import { bytes, count, duration, number, visible } from './format.js';
 import { bar, card, fields, link, table } from './widgets.js';
 
 /**
@@ -11,7 +11,8 @@ import { bar, card, fields, link, table } from './widgets.js';
  *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
  * @typedef {{id?: string, label?: string, effect: string, commands?: string[], discards?: number}} Remedy
  * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
- *   advice?: string[], memory?: {estimatedBytes: number, boundBytes: number}}} Survey
+ *   advice?: string[], leaks?: {example: string, match: string}[], matchRemedy?: Remedy,
+ *   memory?: {estimatedBytes: number, boundBytes: number}}} Survey
  * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
  *   persistent: boolean}} Retained
  */
@@ -60,30 +61,35 @@ export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
 /** The label of a deletion counts only subscriptions. @param {string} label @param {number} [discards] */
 const stating = (label, discards) => (label.startsWith('Delete ') ? withMessages(label, discards) : label);
 
+/** Offers the remedy for the branches whose names contain a text. @param {string} label @param {string} match */
+export const matchButton = (label, match) => bar(h('button', { type: 'button', class: 'wrap', 'data-remedy': 'match', 'data-match': match }, label));
+
 /** @param {Survey} survey */
-export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], memory }) {
+export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], leaks = [], memory }) {
   return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
     fields([['Added by', addedBy(total)],
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
     ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
     ...advice.map(text => h('p', { class: 'wrap' }, visible(text))),
+    ...leaks.map(({ example, match }) => matchButton(`Remedy for branches such as '${visible(example)}'…`, match)),
     ...remedies.map(({ id, label, effect, discards }) => !label ? h('p', { class: 'muted' }, effect)
       : bar(h('button', { type: 'button', 'data-remedy': id, 'data-stated': discards }, stating(label, discards)))),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
 }
 
 /**
- * Counts the branch again, so that the dialog says what its commands would remove now. Its limit is at most the button's number.
- * @param {string | null} topic @param {{remedy?: string, stated?: string, countedAt?: string}} button
- *   The data of the remedy's button and of its view.
+ * Counts the branch again. The title, the text and the limit of the dialog all come from that count.
+ * @param {string | null} topic @param {{remedy?: string, stated?: string, match?: string}} button The data of the remedy's button.
  */
-export async function offerRemedy(topic, { remedy, stated, countedAt }) {
+export async function offerRemedy(topic, { remedy, stated, match }) {
+  /** @type {{moment: string}} */
+  const { moment } = await get('qmgrd/moment');
   /** @type {Survey} */
-  const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
-  const { label, effect = '', commands, discards } = remedies.find(r => r.id === remedy) ?? {};
-  if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
-  const limit = discards && Math.min(discards, Number(stated ?? 0));
-  askCommands({ title: label, warning: visible(effect), discards: limit, countedAt }, commands);
+  const { remedies, matchRemedy } = await get('qmgrd/branches', { topic, match, limit: 1, commands: 'yes' });
+  const { label, effect, commands, discards } = (match ? matchRemedy : remedies.find(r => r.id === remedy)) ?? {};
+  if (!label || !effect || !commands) throw new Error(visible(effect ?? 'The branch has changed, and this remedy no longer applies.'));
+  const note = stated !== undefined && discards !== Number(stated) ? `The branch has changed since the page counted ${count(Number(stated), 'message')}.` : '';
+  askCommands({ title: label, warning: visible(effect), note, discards, countedAt: moment }, commands);
 }
 
 /** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */
@@ -94,6 +100,7 @@ export function retainedLoader() {
   return async (/** @type {string} */ topic) => {
     if (refusal) return without(refusal);
     try {
+      if (!await mayRead({ topic })) return without('The value needs the authority to subscribe.');
       /** @type {Retained} */
       const r = await get('qmgrd/retained', { topic });
       return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', visible(r.application)],

@@ -9,7 +9,8 @@ import { button } from './widgets.js';
  * @typedef {{id: string, token: string}} Named
  * @typedef {{all: true, text?: string}} Scan
  * @typedef {{messages: Named[]} | {all: true, before: string}} Counted The queue manager's mark stands for exactly the counted messages.
- * @typedef {{scope: 'checked' | 'found' | 'all', size: number, request: Counted, onRemoved?: () => void}} Selection
+ * @typedef {{scope: 'checked' | 'found' | 'all', size: number, request: Counted, onEnded?: (all: boolean) => unknown}} Selection
+ *   onEnded is called after each attempt to remove the messages, with whether it has removed all.
  * @typedef {{examined: number, done: number, failed: number, problem?: string, held: number, gone: number, untried: number,
  *   mark?: string}} Progress
  */
@@ -47,7 +48,9 @@ export async function runBulk(action, queue, request, report, signal, each, earl
   const response = await send('POST', `qmgrd/messages/${action}${queryString({ queue })}`, JSON.stringify(request), undefined, signal);
   await readLines(response, (/** @type {Progress | {message?: import('./message.js').Message}} */ line, text) => {
     if ('examined' in line) {
-      const p = { ...line, done: line.done + earlier, gone: Math.max(line.gone - earlier, 0) };
+      // The queue manager counts the earlier ones as gone or, if the action has stopped early, as untried.
+      const gone = Math.max(line.gone - earlier, 0), untried = Math.max(line.untried - Math.max(earlier - line.gone, 0), 0);
+      const p = { ...line, done: line.done + earlier, gone, untried };
       totals = { text: describe(action, p), done: p.done, failed: p.failed + p.held + p.gone + p.untried };
       report(totals.text, p);
     } else {
@@ -72,15 +75,20 @@ const laterMessages = ({ request }) =>
  * @param {'move' | 'retry' | 'delete'} action @param {string} queue @param {Selection} selection @param {HTMLInputElement} [to]
  * @returns {import('./dialog.js').Action['run']}
  */
-function remove(action, queue, { request, onRemoved }, to) {
+function remove(action, queue, { request, onEnded }, to) {
   let removed = 0;
   return async (report, signal) => {
-    const totals = await runBulk(action, queue, { ...request, to: to?.value.trim() }, (text, progress) => {
-      removed = progress.done;
-      report(text);
-    }, signal, undefined, removed);
-    if (!totals.failed) onRemoved?.();
-    return totals;
+    let all = false;
+    try {
+      const totals = await runBulk(action, queue, { ...request, to: to?.value.trim() }, (text, progress) => {
+        removed = progress.done;
+        report(text);
+      }, signal, undefined, removed);
+      all = !totals.failed;
+      return totals;
+    } finally {
+      if (all || removed) await onEnded?.(all);
+    }
   };
 }
 
@@ -118,7 +126,7 @@ const askDelete = (queue, selection) => ask(
   laterMessages(selection));
 
 /** @param {string} queue @param {Selection} selection */
-const askDownload = (queue, selection) => ask({ ...wording('Download', queue, selection), run: download(queue, selection) },
+const askDownload = (queue, selection) => ask({ ...wording('Download', queue, selection), doubt: '', run: download(queue, selection) },
   h('p', {}, 'The file has one line of JSON for each message, with its descriptor, properties and data. The messages stay on the queue.'));
 
 /** The buttons for one kind of selection. Each acts on the selection that its label states. */

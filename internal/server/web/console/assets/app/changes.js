@@ -18,14 +18,17 @@ function details({ action, attributes = [], messagesDiscarded }) {
   return lines.map(line => h('div', {}, line));
 }
 
-/** Empty unless the user is an administrator. @param {import('./view.js').View} view @param {string} object */
-export function changeList(view, object) {
+/**
+ * Empty unless the user is an administrator.
+ * @param {import('./view.js').View} view @param {{object?: string, type?: string}} selection
+ */
+export function changeList(view, selection, title = 'Changes') {
   const element = stack();
-  if (!session.admin || !object) return element;
+  if (!session.admin || selection.object === '') return element;
   view.load(async () => {
     /** @type {{entries: Change[], more: boolean}} */
-    const { entries, more } = await get('qmgrd/changes', { object, limit: SHOWN });
-    return () => update(element, h('h2', {}, 'Changes'), table('Changes', entries.reverse(), [
+    const { entries, more } = await get('qmgrd/changes', { ...selection, limit: SHOWN });
+    return () => update(element, h('h2', {}, title), table('Changes', entries.reverse(), [
       ['Time', c => timestamp(c.time)],
       ['User', c => [c.user, h('small', {}, [c.origin, c.application, c.address].filter(Boolean).join(', '))]],
       ['Action', c => [c.action, h('small', {}, `${c.type} ${c.name}`)]],

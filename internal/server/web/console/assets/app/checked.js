@@ -1,5 +1,5 @@
 // The messages that the user has checked. They stay checked through reloads, searches and paging.
-import { BulkButtons } from './bulk.js';
+import { BulkButtons, runBulk } from './bulk.js';
 import { h } from './dom.js';
 import { count, number } from './format.js';
 import { bar, button } from './widgets.js';
@@ -20,9 +20,11 @@ export class CheckedMessages {
   #summary = h('span', { class: 'muted grow' });
   #uncheck = button('Uncheck', () => this.#clear());
   #actions;
+  #queue;
 
   /** @param {string} queue */
   constructor(queue) {
+    this.#queue = queue;
     this.#actions = new BulkButtons(queue);
     this.element = bar(this.#summary, this.#uncheck, ...this.#actions.elements);
     this.#show();
@@ -57,12 +59,28 @@ export class CheckedMessages {
     this.#show();
   }
 
+  /** After an action that has removed only some, keeps those that are still on the queue. If that is not known, all stay checked. */
+  async #keepRemaining() {
+    /** @type {Set<string>} */
+    const remaining = new Set(), request = { messages: [...this.#checked.values()] };
+    /** @param {{message?: Named}} line */
+    const note = ({ message }) => message && remaining.add(keyOf(message));
+    const totals = await runBulk('search', this.#queue, request, () => {}, AbortSignal.timeout(60000), note).catch(() => undefined);
+    if (!totals) return;
+    for (const key of request.messages.map(keyOf).filter(key => !remaining.has(key))) {
+      const box = this.#boxes.get(key);
+      if (box) box.checked = false;
+      this.#checked.delete(key);
+    }
+    this.#show();
+  }
+
   #show() {
     const listed = [...this.#boxes.keys()].flatMap(key => this.#checked.get(key) ?? []), { size } = this.#checked;
     const unlisted = size - listed.length, messages = unlisted ? [...this.#checked.values()].sort(byArrival) : listed;
     this.#summary.textContent = !size ? 'No message is checked.'
       : `${count(size, 'message')} checked${unlisted ? `, ${number(unlisted)} not in this list` : ''}:`;
     this.#uncheck.hidden = !size;
-    this.#actions.show({ scope: 'checked', size, request: { messages }, onRemoved: () => this.#clear() });
+    this.#actions.show({ scope: 'checked', size, request: { messages }, onEnded: all => (all ? this.#clear() : this.#keepRemaining()) });
   }
 }

@@ -15,9 +15,14 @@ const describe = c => [c.appltag || 'an unnamed application', c.userid && `of us
 
 /** @param {import('./view.js').View} view */
 export function connectionsView(view) {
-  const match = searchBox('Filter by application, user or address', null), list = stack(), pager = new Pager();
-  const work = h('input', { type: 'checkbox', checked: view.params.get('work') === 'yes' }), system = h('input', { type: 'checkbox' });
-  view.show('Connections', filters(() => pager.restart(), match, h('label', {}, work, ' With a unit of work'),
+  const match = searchBox('Filter by application, user or address', view.params.get('match')), list = stack(), pager = new Pager();
+  const work = h('input', { type: 'checkbox', checked: view.params.get('work') === 'yes' });
+  const system = h('input', { type: 'checkbox', checked: view.params.get('system') === 'yes' });
+  const apply = () => {
+    view.remember({ match: match.value || null, work: work.checked ? 'yes' : null, system: system.checked ? 'yes' : null });
+    pager.restart();
+  };
+  view.show('Connections', filters(apply, match, h('label', {}, work, ' With a unit of work'),
     h('label', {}, system, " The queue manager's own")), list, pager.element);
   pager.reload = view.poll(async () => {
     const text = match.value.trim().toUpperCase();

@@ -34,7 +34,7 @@ export function update(parent, ...children) {
 }
 
 /** The attributes that say what a control acts on. */
-const TARGETS = ['href', 'data-command', 'data-record', 'data-remedy', 'data-branch', 'data-retry'];
+const TARGETS = ['href', 'data-command', 'data-record', 'data-remedy', 'data-match', 'data-branch', 'data-retry'];
 const CONTROL = TARGETS.map(name => `[${name}]`).join();
 
 /** Only nodes with the same identity are merged. That of a row is the target of its first control. @param {Node} node */

@@ -1,5 +1,5 @@
 // The error log, newest entry first.
-import { get } from './api.js';
+import { get, session } from './api.js';
 import { h, update } from './dom.js';
 import { Pager } from './pager.js';
 import { badge, filters, searchBox, stack, table, timestamp } from './widgets.js';
@@ -9,6 +9,7 @@ const severity = id => (id.endsWith('I') ? 'muted' : id.endsWith('W') ? 'warn' :
 
 /** @param {import('./view.js').View} view */
 export function logView(view) {
+  if (!session.admin) return view.show('Error log', h('p', { class: 'card muted' }, 'Only an administrator can read the error log.'));
   const match = searchBox('Filter by text or AMQ number', view.params.get('match'));
   const problems = h('input', { type: 'checkbox', checked: view.params.get('problems') === 'yes' });
   const query = () => ({ match: match.value.trim(), problems: problems.checked ? 'yes' : 'no' });

@@ -66,7 +66,7 @@ function shortcut(event) {
 }
 
 async function logOut() {
-  await send('DELETE', `${REST}/login`);
+  await send('DELETE', `${REST}/login?cookie=own`);
   location.reload();
 }
 

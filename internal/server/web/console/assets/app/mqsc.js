@@ -1,5 +1,5 @@
 // The MQSC prompt. Its transcript and history last until the page is reloaded.
-import { mqscPath, send } from './api.js';
+import { isUnanswered, mqscPath, send } from './api.js';
 import { h } from './dom.js';
 import { form } from './widgets.js';
 
@@ -47,7 +47,7 @@ function enqueue(script) {
   if (transcript.childElementCount > MAX_ENTRIES) transcript.firstElementChild?.remove();
   transcript.scrollTop = transcript.scrollHeight;
   pending = pending.then(async () => {
-    output.textContent = await run(script).catch(error => error.message);
+    output.textContent = await run(script).catch(error => `${error.message}${isUnanswered(error) ? ' The commands may have run.' : ''}`);
     output.classList.toggle('bad', /^(AMQ|MQWB)\d{4}[ES]|^AMQ8405/m.test(output.textContent ?? ''));
     transcript.scrollTop = transcript.scrollHeight;
   });

@@ -3,10 +3,10 @@ import { ApiError, display, get, queryString, session } from './api.js';
 import { arrange } from './attribute-groups.js';
 import { changeList } from './changes.js';
 import { commandButton, quote, runCommand, withMessages } from './command.js';
-import { ask } from './dialog.js';
+import { askWithConsequences } from './consequences.js';
 import { h } from './dom.js';
 import { KINDS, knownKind } from './objects.js';
-import { bar, filters, form, searchBox, select, stack } from './widgets.js';
+import { bar, button, filters, form, searchBox, select, stack } from './widgets.js';
 
 /**
  * @typedef {{name: string, negation?: string, type: 'text' | 'list' | 'plain' | 'choice' | 'flag', words?: string[], default: string,
@@ -43,7 +43,23 @@ function submit(head, fields, then) {
   const changed = fields.filter(isChanged);
   /** @param {boolean} masked */
   const command = masked => [head, ...changed.map(f => parameter(f.attribute, masked && f.attribute.hidden ? '********' : f.control.value))].join(' ');
-  ask({ title: then ? 'Create' : 'Save changes', verb: 'Run', then, run: () => runCommand(command(false)) }, h('pre', { class: 'command' }, command(true)));
+  const run = async () => {
+    const reply = await runCommand(command(false));
+    for (const f of changed) f.initial = f.control.value;
+    return reply;
+  };
+  askWithConsequences({ title: then ? 'Create' : 'Save changes', verb: 'Run', then, run }, () => command(true),
+    h('pre', { class: 'command' }, command(true)));
+}
+
+/** Copies the edits that have not been saved into a form that has been loaded again. @param {Field[]} old @param {Field[]} fields */
+function keepEdits(old, fields) {
+  for (const edited of old.filter(isChanged)) {
+    const control = fields.find(f => f.attribute.name === edited.attribute.name)?.control;
+    if (!control) continue;
+    control.value = edited.control.value;
+    control.closest('details')?.setAttribute('open', '');
+  }
 }
 
 /** The usual fields, and the others in closed groups. A search opens the groups that match. @param {string} kindOrType @param {Field[]} fields */
@@ -86,12 +102,19 @@ const transport = kind => (kind === 'listener' ? ' TRPTYPE(TCP)' : '');
 /** @param {import('./view.js').View} view */
 export function objectView(view) {
   const kind = knownKind(view.params.get('kind')), name = view.params.get('name'), content = stack();
-  view.show(name === null ? `Create ${kind.toUpperCase()}` : `${kind.toUpperCase()} ${name}`, content, changeList(view, name ?? ''));
+  view.show(name === null ? `Create ${kind.toUpperCase()}` : `${kind.toUpperCase()} ${name}`, content, changeList(view, { object: name ?? '' }),
+    ...kind === 'qmgr' ? [changeList(view, { object: 'self', type: 'AUTHREC' }, 'Changes of authority')] : []);
   if (name === null) view.attempt(async () => content.append(await createForm(kind, view.params.get('type'))));
   else {
+    /** @type {Field[]} */
+    let shown = [];
     view.load(view.counting(async () => {
-      const element = await alterForm(kind, name, view.params.get('id'), view.params.get('type'));
-      return () => content.replaceChildren(element);
+      const { element, fields } = await alterForm(kind, name, view.params.get('id'), view.params.get('type'));
+      return () => {
+        keepEdits(shown, fields);
+        shown = fields;
+        content.replaceChildren(element);
+      };
     }));
   }
 }
@@ -110,12 +133,9 @@ async function createForm(kind, chosen) {
   return element;
 }
 
-/** @param {string} kind @param {string | undefined} disposition */
-function deletionWarning(kind, disposition) {
-  if (kind === 'sub') return 'The subscription is deleted, with the publications on its managed queue.';
-  if (disposition === 'COPY') return 'Only the copy on this queue manager is deleted. To delete the group definition, use MQSC with QSGDISP(GROUP).';
-  return 'The definition is deleted.';
-}
+/** @param {string} kind */
+const deletionWarning = kind =>
+  (kind === 'sub' ? 'The subscription is deleted, with the publications on its managed queue.' : 'The definition is deleted.');
 
 /** Returns 0 if the user cannot display the queue; a refused deletion then gives the number. @param {string} queue */
 async function depthOf(queue) {
@@ -139,10 +159,14 @@ async function alterForm(kind, name, id, chosen) {
   const discards = kind === 'sub' && row.destclas !== 'PROVIDED' ? await depthOf(row.dest) : undefined;
   const remove = kind !== 'qmgr' && commandButton(withMessages(discards ? 'Delete subscription' : 'Delete', discards),
     `DELETE ${subscription || identity(kind, name, undefined)}${channelTable}`,
-    { warning: deletionWarning(kind, row.qsgdisp), discards, then: `#objects${queryString({ kind })}` });
-  const save = () => submit(`ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, fields, undefined);
-  const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, row) ?? [], remove),
+    { warning: deletionWarning(kind), discards, then: `#objects${queryString({ kind })}` });
+  const alter = `ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, isCopy = row.qsgdisp === 'COPY';
+  const element = form(() => submit(alter, fields, undefined),
+    isCopy && h('p', { class: 'muted' }, `This is the copy on ${session.manager} of a definition of the queue-sharing group.`),
+    bar(h('button', { class: 'primary' }, isCopy ? 'Save for this member…' : 'Save changes…'),
+      isCopy && button('Save for the group…', () => submit(`${alter} QSGDISP(GROUP)`, fields, undefined)),
+      ...controls?.(name, row) ?? [], remove),
     ...fieldGroups(type ?? kind, fields));
   element.className = 'stack';
-  return element;
+  return { element, fields };
 }

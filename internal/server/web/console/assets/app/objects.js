@@ -61,8 +61,12 @@ export function objectsView(view) {
   const chooser = select(Object.fromEntries(Object.entries(KINDS).map(([value, k]) => [value, k.label])), kind);
   chooser.ariaLabel = 'Kind of object';
   chooser.onchange = () => location.assign(`#objects${queryString({ kind: chooser.value })}`);
-  const match = searchBox('Filter by name', null), list = stack(), pager = new Pager();
-  view.show(label, bar(chooser, filters(() => pager.restart(), match), kind !== 'qmgr' && link('object', { kind }, 'Create…')), list, pager.element);
+  const match = searchBox('Filter by name', view.params.get('match')), list = stack(), pager = new Pager();
+  const apply = () => {
+    view.remember({ kind, match: match.value || null });
+    pager.restart();
+  };
+  view.show(label, bar(chooser, filters(apply, match), kind !== 'qmgr' && link('object', { kind }, 'Create…')), list, pager.element);
   /** A nondurable subscription may have no name, and a client connection may have the name of another channel. @param {Row} row */
   const nameCell = row => link('object', { kind, name: row[key], id: row.subid, type: row.chltype }, row[key] || '(no name)');
   /** @param {string} column @returns {import('./widgets.js').Column<Row>} */

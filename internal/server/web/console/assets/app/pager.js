@@ -12,7 +12,7 @@ export class Pager {
   #range = h('span', { class: 'muted grow', role: 'status' });
   #size = select({ 50: '50', 250: '250', 1000: '1,000' }, '50');
   #first = button('First', () => this.restart());
-  #previous = button('Previous', () => this.#go(this.#trail.slice(1)));
+  #previous = button('Previous', () => this.back());
   #next = button('Next', () => this.#go([this.#following, ...this.#trail]));
   #controls = h('span', { class: 'bar' }, h('label', {}, 'Rows ', this.#size), this.#first, this.#previous, this.#next);
   element = h('nav', { class: 'bar', 'aria-label': 'Pages', hidden: true }, this.#range, this.#controls);
@@ -33,6 +33,15 @@ export class Pager {
 
   restart() {
     this.#go([{ skipped: 0 }]);
+  }
+
+  back() {
+    this.#go(this.#trail.slice(1));
+  }
+
+  /** The number of rows before the current page. */
+  get skipped() {
+    return this.#trail[0].skipped;
   }
 
   /** @param {Position[]} trail */
@@ -57,6 +66,7 @@ export class Pager {
 
   /** Like show, where the cursor is a row number. @param {number} rows @param {number} total */
   showCounted(rows, total) {
+    if (!rows && this.#trail.length > 1) return this.back(); // the list has shrunk
     const end = this.#trail[0].skipped + rows;
     this.show(rows, end < total ? end : 0, total);
   }

@@ -29,7 +29,8 @@ export const putButton = queue => button('Put message', () => {
     await putText('put', { queue, ...query() }, text.value);
     return `The message was put to ${queue}.`;
   };
-  ask({ title: `Put a message to ${queue}`, verb: 'Put', run }, text, properties, option);
+  const doubt = 'The message may have been put. Browse the queue before you put it again.';
+  ask({ title: `Put a message to ${queue}`, verb: 'Put', doubt, run }, text, properties, option);
 });
 
 /** @param {string} initial */
@@ -41,7 +42,8 @@ export const publishButton = initial => button('Publish', () => {
     await putText('publish', { topic: topic.value === shown ? initial : topic.value, retain: retain.checked ? 'yes' : 'no', ...query() }, text.value);
     return 'The message was published.';
   };
-  ask({ title: 'Publish a message', verb: 'Publish', run }, topic, text, properties, bar(option, h('label', {}, retain, ' Retain')));
+  const doubt = 'The message may have been published. If you publish it again, subscribers may get it twice.';
+  ask({ title: 'Publish a message', verb: 'Publish', doubt, run }, topic, text, properties, bar(option, h('label', {}, retain, ' Retain')));
 });
 
 /** Only administrators may ask. @param {'queue' | 'topic'} kind @param {string} initial */

@@ -20,7 +20,7 @@ import { bar, stack, table } from './widgets.js';
 export function queueView(view) {
   const name = view.params.get('name') ?? '', clear = h('span');
   view.show(name, bar(putButton(name), explainButton('queue', name), clear, objectLink('qlocal', name, 'Attributes')),
-    state(view, name, clear), messageList(view, name), handles(view, name), changeList(view, name));
+    state(view, name, clear), messageList(view, name), handles(view, name), changeList(view, { object: name }));
 }
 
 /** @param {View} view @param {string} name @param {HTMLElement} clear Receives the button that clears the queue. */

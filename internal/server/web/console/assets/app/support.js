@@ -18,6 +18,6 @@ async function download(report, cancelled) {
 export function supportBar() {
   const about = 'One file for a bug report, with the release, logs, settings, definitions, status and profiles. ' +
     'It has no password, key, token or message data.';
-  const open = () => ask({ title: 'Support file', verb: 'Download', run: download }, h('p', {}, about));
+  const open = () => ask({ title: 'Support file', verb: 'Download', doubt: '', run: download }, h('p', {}, about));
   return session.admin ? [bar(button('Support file', open))] : [];
 }

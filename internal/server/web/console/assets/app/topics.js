@@ -1,6 +1,6 @@
 // The topic tree: its largest branches, or every topic by name with branches that open in place.
 import { ApiError, get, queryString } from './api.js';
-import { branchCard, branchTable, offerRemedy, retainedLoader } from './branches.js';
+import { branchCard, branchTable, matchButton, offerRemedy, retainedLoader } from './branches.js';
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote, withMessages } from './command.js';
 import { h, update } from './dom.js';
@@ -41,9 +41,13 @@ export function topicsView(view) {
   const go = () => location.assign(`#topics${queryString({ topic: target.value || null, sort: sort.value })}`);
   view.show('Topics', form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
     summary, filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
-  summary.onclick = ({ target: clicked }) => {
+  /** @type {DOMStringMap} */
+  let chosen = {};
+  const offerChosen = () => offerRemedy(topic, chosen);
+  view.element.onclick = ({ target: clicked }) => {
     if (!(clicked instanceof HTMLElement) || !clicked.dataset.remedy) return;
-    view.attempt(() => offerRemedy(topic, { ...view.element.dataset, ...clicked.dataset }));
+    chosen = { ...clicked.dataset };
+    view.attempt(offerChosen);
   };
   /** @type {import('./chart.js').Point[]} */
   let points = [];
@@ -68,7 +72,8 @@ export function topicsView(view) {
     }
     return undefined;
   };
-  pager.reload = view.poll(view.counting(async () => {
+  /** @type {import('./view.js').Loader} */
+  const loadLevel = async () => {
     if (!points.length || points.length > MAX_POINTS) points = await get('qmgrd/topics/history');
     const survey = await loadSurvey();
     /** @type {TopicPage} */
@@ -81,11 +86,28 @@ export function topicsView(view) {
         ? [chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), survey ? branchCard(survey) : treeCard(page)]
         : topicCards(page, survey), value));
       update(list, sort.disabled && h('p', { class: 'muted' }, 'Sizes and remedies need DSP authority over this topic.'),
-        survey ? branchTable(survey, query()) : nameTable(page, rows, opened));
+        survey ? branchTable(survey, query()) : nameTable(page, rows, opened),
+        !!survey?.rows.length && match.value && matchButton('Remedy for the matching branches…', match.value));
       pager.show(page.children.length, page.next, page.self.children);
       if (survey) pager.element.hidden = true;
     };
-  }));
+  };
+  pager.reload = view.poll(view.counting(() => loadLevel().catch(error => {
+    if (topic === null || !(error instanceof ApiError) || error.status !== 404) throw error;
+    return () => {
+      update(summary, absentCard(topic));
+      update(list);
+      pager.element.hidden = true;
+    };
+  })));
+}
+
+/** A topic that a remedy has left unused goes while its page is open. @param {string} topic */
+function absentCard(topic) {
+  const parent = topic.includes('/') ? topic.slice(0, topic.lastIndexOf('/')) : null;
+  return card('Nothing keeps this topic', h('p', { class: 'wrap' }, `'${visible(topic)}' is not in the topic tree: it was removed as unused, ` +
+    'or has never been used. Topic strings are case-sensitive, and a branch has no wildcards.'),
+  h('p', {}, link('topics', { topic: parent }, 'Go up one level')));
 }
 
 /** Describes a branch, and its own topic if more than children keep that. @param {TopicPage} page @param {import('./branches.js').Survey} [survey] */

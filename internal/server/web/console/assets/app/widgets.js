@@ -59,14 +59,19 @@ export const searchBox = (label, value) =>
 export const select = (labels, chosen) =>
   h('select', {}, ...Object.entries(labels).map(([value, text]) => h('option', { value, selected: value === chosen }, text)));
 
+/** Returns a function that calls another once typing has paused. @param {() => unknown} action */
+export function debounced(action) {
+  let timer = 0;
+  return () => {
+    clearTimeout(timer);
+    timer = setTimeout(action, 200);
+  };
+}
+
 /** A row of controls that apply as they change. @param {() => void} apply @param {Child[]} controls */
 export function filters(apply, ...controls) {
   const element = bar(...controls);
-  let timer = 0;
-  element.oninput = () => {
-    clearTimeout(timer);
-    timer = setTimeout(apply, 200);
-  };
+  element.oninput = debounced(apply);
   return element;
 }
 
@@ -84,7 +89,8 @@ export function form(submit, ...controls) {
 export function table(label, rows, layout, empty) {
   if (!rows.length) return h('p', { class: 'card muted' }, empty);
   const headings = layout.map(([heading, , style]) => h('th', { scope: 'col', class: style }, heading));
-  const body = rows.map(row => h('tr', {}, ...layout.map(([, cell, style]) => h('td', { class: style }, ...[cell(row)].flat()))));
+  const body = rows.map(row => h('tr', {}, ...layout.map(([heading, cell, style]) =>
+    h('td', { class: style, 'data-heading': heading }, ...[cell(row)].flat()))));
   return h('div', { class: 'card table scroll' },
     h('table', { 'aria-label': label }, h('thead', {}, h('tr', {}, ...headings)), h('tbody', {}, ...body)));
 }

@@ -5,7 +5,7 @@ form.onsubmit = async event => {
   event.preventDefault();
   problem.textContent = '';
   try {
-    const response = await fetch('../ibmmq/rest/v2/login', {
+    const response = await fetch('../ibmmq/rest/v2/login?cookie=own', {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify(Object.fromEntries(new FormData(form))),
