@@ -283,11 +283,13 @@ test('a put says that it may have happened if its reply is lost or its dialog is
 });
 
 test('a name is granted without its blanks, a record with them is deleted, and grants on the queue manager are listed', async () => {
-  qm.mqsc("SET AUTHREC OBJTYPE(QUEUE) PROFILE(BLANKS) PRINCIPAL(' eve') AUTHADD(PUT)");
+  qm.mqsc("SET AUTHREC OBJTYPE(QUEUE) PROFILE(BLANKS) PRINCIPAL(' eve', 'dan ') AUTHADD(PUT)");
   await visit('authorities', 'Authorities');
-  await press('Delete', `tr:has-text("' eve'")`);
-  await confirm('AMQ8863I');
-  await close();
+  for (const name of ["' eve'", 'dan']) {
+    await press('Delete', `tr:has-text("${name}")`);
+    await confirm('AMQ8863I');
+    await close();
+  }
   await grant('QMGR', '', ' carl ', 'CONNECT');
   await seeConsequence("User 'carl' gains CONNECT on the queue manager");
   await confirm('AMQ8862I');
