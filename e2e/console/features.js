@@ -457,7 +457,8 @@ test('markup stays text', async () => {
   await literal('dialog pre');
   await open(page, `topics?topic=${encodeURIComponent(`x${MARKUP}`)}`);
   await literal('section:has-text("Nothing keeps") p');
-  await page.request.post(`${qm.url}/ibmmq/rest/v2/login`, { data: { username: MARKUP, password: 'x' } });
+  await page.request.post(`${qm.url}/ibmmq/rest/v2/admin/action/qmgr/SHOP/mqsc`, { headers: { 'ibm-mq-rest-csrf-token': 'x' },
+    data: { type: 'runCommand', parameters: { command: `DELETE SUB('${MARKUP}')` } } }); // which is logged
   await open(page, 'log');
   await literal('td');
   await open(page, 'mqsc');

@@ -90,7 +90,8 @@ test('deleting a queue or a topic names its subscriptions and its authority reco
   qm.mqsc(`DEFINE QLOCAL(FEED)\nDEFINE TOPIC(NEWS) TOPICSTR('news')\nDEFINE SUB(READER) TOPICSTR('news') DEST(FEED)
     SET AUTHREC OBJTYPE(QUEUE) PROFILE(FEED) PRINCIPAL('ann') AUTHADD(GET)
     SET AUTHREC OBJTYPE(TOPIC) PROFILE(NEWS) PRINCIPAL('ann') AUTHADD(PUB)`);
-  for (const [view, heading, label] of [['object?kind=topic&name=NEWS', 'NEWS', 'Delete'], ['topics?topic=news', 'Topics', 'Delete topic object']]) {
+  for (const [view, heading, label] of [['object?kind=topic&name=NEWS', 'NEWS', 'Delete'],
+    ['topics?topic=news', 'Topics', 'Delete topic object']]) {
     await visit(view, heading);
     await press(label);
     await seeConsequence('is deleted with the topic', "User 'ann' loses PUB on topic NEWS");

@@ -95,7 +95,8 @@ func TestConsequencesAreLimitedAndNameOnlyWhatTheUserMayDisplay(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	reader := auth.Identity{User: "ann", Groups: []string{"readers"}}
-	for _, command := range []string{"DELETE QLOCAL(FEED)", "DELETE QLOCAL(HUB)", "DELETE AUTHREC OBJTYPE(QUEUE) PROFILE('APP.**') PRINCIPAL('bob')"} {
+	for _, command := range []string{"DELETE QLOCAL(FEED)", "DELETE QLOCAL(HUB)",
+		"DELETE AUTHREC OBJTYPE(QUEUE) PROFILE('APP.**') PRINCIPAL('bob')"} {
 		got := fmt.Sprint(consequences(t, m, reader, command))
 		for _, hidden := range []string{"ALIAS", "READER", "FAR", "APP.A"} {
 			if strings.Contains(got, hidden) || !strings.Contains(got, "objects that you may not display") {

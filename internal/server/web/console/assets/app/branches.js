@@ -62,7 +62,8 @@ export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
 const stating = (label, discards) => (label.startsWith('Delete ') ? withMessages(label, discards) : label);
 
 /** Offers the remedy for the branches whose names contain a text. @param {string} label @param {string} match */
-export const matchButton = (label, match) => bar(h('button', { type: 'button', class: 'wrap', 'data-remedy': 'match', 'data-match': match }, label));
+export const matchButton = (label, match) =>
+  bar(h('button', { type: 'button', class: 'wrap', 'data-remedy': 'match', 'data-match': match }, label));
 
 /** @param {Survey} survey */
 export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], leaks = [], memory }) {
@@ -88,7 +89,8 @@ export async function offerRemedy(topic, { remedy, stated, match }) {
   const { remedies, matchRemedy } = await get('qmgrd/branches', { topic, match, limit: 1, commands: 'yes' });
   const { label, effect, commands, discards } = (match ? matchRemedy : remedies.find(r => r.id === remedy)) ?? {};
   if (!label || !effect || !commands) throw new Error(visible(effect ?? 'The branch has changed, and this remedy no longer applies.'));
-  const note = stated !== undefined && discards !== Number(stated) ? `The branch has changed since the page counted ${count(Number(stated), 'message')}.` : '';
+  const note = stated !== undefined && discards !== Number(stated)
+    ? `The branch has changed since the page counted ${count(Number(stated), 'message')}.` : '';
   askCommands({ title: label, warning: visible(effect), note, discards, countedAt: moment }, commands);
 }
 
