@@ -31,7 +31,7 @@ SET AUTHREC OBJTYPE(TOPIC) PROFILE(SPORT) PRINCIPAL('bob') AUTHADD(PUB,SUB)
 SET AUTHREC OBJTYPE(TOPIC) PROFILE('SP*') GROUP('fans') AUTHADD(SUB)`
 
 func serviceOf(m *qmgr.Manager) *diff.Service {
-	return diff.New(m, nil, func() []executor.Command { return admin.Commands() })
+	return diff.New(m, func() []executor.Command { return admin.Commands() })
 }
 
 func consequences(t *testing.T, m *qmgr.Manager, id auth.Identity, command string) *diff.Consequences {
