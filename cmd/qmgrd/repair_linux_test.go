@@ -81,7 +81,9 @@ func TestInterruptedRepairLosesAndDoublesNothing(t *testing.T) {
 				command := r.start(cmd)
 				testnet.Eventually(t, "the first batches", func() bool { return r.depth("TO") > 200 })
 				c.interrupt(r, command)
-				testnet.Eventually(t, "the end of the locks", func() bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS(FROM) IPPROCS"), "IPPROCS(0)") })
+				testnet.Eventually(t, "the end of the locks", func() bool {
+					return strings.Contains(r.mqsc("DISPLAY QSTATUS(FROM) IPPROCS"), "IPPROCS(0)")
+				})
 				got, moved := command.wait(), r.depth("TO")
 				if r.identities("TO")+r.identities("FROM") != before {
 					t.Fatalf("the messages have changed; TO has %d and FROM %d of %d: %v", moved, r.depth("FROM"), count, got)
@@ -144,7 +146,8 @@ func TestRepairNeedsTheAuthorityOfTheConsole(t *testing.T) {
 			change("AUTHRMV", grant)
 		}
 	}
-	if log := r.must("qmgrd changes QM1 FROM --json", ""); !regexp.MustCompile(`"user":"stranger".*"action":"discard".*"messagesDiscarded":1\b`).MatchString(log) {
+	log := r.must("qmgrd changes QM1 FROM --json", "")
+	if !regexp.MustCompile(`"user":"stranger".*"action":"discard".*"messagesDiscarded":1\b`).MatchString(log) {
 		t.Errorf("the delete is not in the change log:\n%s", log)
 	}
 }

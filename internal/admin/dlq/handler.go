@@ -15,7 +15,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -36,7 +35,7 @@ const (
 // does with it is one unit of work. Those of a pass are committed in batches.
 type deadHandler struct {
 	c      *qmgr.Conn
-	batch  *batching.Batch
+	batch  *qmgr.Batch
 	clock  clock.Clock
 	t      *Table
 	queue  string
@@ -88,7 +87,7 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 		return err
 	}
 	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, report: report,
-		state: map[mqi.Token]*deadState{}, departed: newHistory(), batch: batching.New(c, m.Clock())}
+		state: map[mqi.Token]*deadState{}, departed: newHistory(), batch: c.NewBatch()}
 	for {
 		if err := cmp.Or(h.pass(ctx), h.batch.Commit()); err != nil {
 			return err

@@ -6,19 +6,18 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Retry moves the message under the browse cursor to the destination in its MQDLH, as ACTION(RETRY) does. The queue must
 // also be open for input with MQOO_SAVE_ALL_CONTEXT. After an error the caller must back out.
 func Retry(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) error {
-	one := batching.New(c, nil)
+	one := c.NewBatch()
 	return cmp.Or(RetryInBatch(ctx, c, in, one), one.Commit())
 }
 
 // RetryInBatch is Retry that leaves the commit to a batch.
-func RetryInBatch(ctx context.Context, c *qmgr.Conn, in qmgr.Handle, b *batching.Batch) (err error) {
+func RetryInBatch(ctx context.Context, c *qmgr.Conn, in qmgr.Handle, b *qmgr.Batch) (err error) {
 	// Browse first, because backing out the get of an ordinary message would raise its backout count.
 	m, err := mover.Get(ctx, c, in, mover.Request{Options: mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_FAIL_IF_QUIESCING})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
@@ -26,7 +25,7 @@ func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(forma
 type Route struct {
 	Conn   *qmgr.Conn
 	Source qmgr.Handle
-	Batch  *batching.Batch
+	Batch  *qmgr.Batch
 	To     string
 
 	toXmitQ  bool // the destination is a transmission queue, which needs an MQXQH
@@ -100,7 +99,7 @@ func (r *Route) One(ctx context.Context, format string) error {
 
 // All moves up to limit messages of the queue from, in order, and stops at a failure. It returns how many it has moved.
 func All(ctx context.Context, m *qmgr.Manager, conn *qmgr.Conn, from, to string, limit int) (moved int, err error) {
-	r := Route{Conn: conn, Batch: batching.New(conn, m.Clock()), To: to}
+	r := Route{Conn: conn, Batch: conn.NewBatch(), To: to}
 	r.Source, err = conn.Open(ctx, mover.Destination{Queue: from}.Descriptor(), OpenOptions|mqi.MQOO_FAIL_IF_QUIESCING)
 	if err == nil {
 		err = r.Check(ctx, m, from)

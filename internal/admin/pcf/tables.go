@@ -49,7 +49,7 @@ var special = map[int32]spec{
 	mqi.MQCMD_INQUIRE_AUTH_INFO_NAMES: {verb: "DISPLAY", object: "AUTHINFO", names: mqi.MQCACF_AUTH_INFO_NAMES},
 	mqi.MQCMD_INQUIRE_TOPIC_NAMES:     {verb: "DISPLAY", object: "TOPIC", names: mqi.MQCACF_TOPIC_NAMES},
 	mqi.MQCMD_INQUIRE_CF_STRUC_NAMES:  {verb: "DISPLAY", object: "CFSTRUCT", names: mqi.MQCACF_CF_STRUC_NAMES},
-	mqi.MQCMD_MOVE_Q:                  {verb: "MOVE", object: "QLOCAL", to: mqi.MQCACF_FROM_Q_NAME}, // the name in MQSC's brackets is the source
+	mqi.MQCMD_MOVE_Q:                  {verb: "MOVE", object: "QLOCAL", to: mqi.MQCACF_FROM_Q_NAME}, // the name in brackets
 	mqi.MQCMD_RESET_Q_STATS:           {verb: "RESET", object: "QSTATS", nameOf: "QUEUE"},
 	mqi.MQCMD_RESUME_Q_MGR_CLUSTER:    {verb: "RESUME", object: "QMGR"},
 	mqi.MQCMD_SUSPEND_Q_MGR_CLUSTER:   {verb: "SUSPEND", object: "QMGR"},

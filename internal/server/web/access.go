@@ -20,7 +20,8 @@ func (s *Server) protect(rule access.Rule, next exchange.Handler) exchange.Handl
 	required := s.require(rule, next)
 	loggedIn := func(w http.ResponseWriter, r *http.Request) error {
 		if user := exchange.IdentityOf(r).User; !piecewise.Admit(r, user) {
-			return exchange.Refuse("MQWB9111E", "user %s has %d requests of contexts in progress, which is the maximum", user, piecewise.MaxUserCalls)
+			return exchange.Refuse("MQWB9111E", "user %s has %d requests of contexts in progress, which is the maximum",
+				user, piecewise.MaxUserCalls)
 		}
 		return required(w, r)
 	}

@@ -143,7 +143,8 @@ func (r *repair) run(participle string) error {
 	case err != nil:
 		return err
 	case t.Failed > 0:
-		return cli.WithCode(cli.ExitRefused, fmt.Errorf("%s stayed on %s; the last failure: %s", cli.Counted(t.Failed, "message"), r.Queue, t.Problem))
+		return cli.WithCode(cli.ExitRefused,
+			fmt.Errorf("%s stayed on %s; the last failure: %s", cli.Counted(t.Failed, "message"), r.Queue, t.Problem))
 	case t.Held > 0:
 		return cli.WithCode(cli.ExitRefused, fmt.Errorf("an application holds %s of %s", cli.Counted(t.Held, "message"), r.Queue))
 	}

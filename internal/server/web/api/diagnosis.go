@@ -44,7 +44,8 @@ func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page
 
 // ErrorLog does what the reader's Read would do on the queue manager's machine.
 func (c *Client) ErrorLog(ctx context.Context, r *obs.ErrorLogReader) error {
-	lines, err := c.openLines(ctx, get(LogEntriesPath, url.Values{"since": {fmt.Sprint(max(r.Since.UnixMilli(), 0))}, "follow": {yesNo(r.Follow)}}))
+	query := url.Values{"since": {fmt.Sprint(max(r.Since.UnixMilli(), 0))}, "follow": {yesNo(r.Follow)}}
+	lines, err := c.openLines(ctx, get(LogEntriesPath, query))
 	if err != nil {
 		return orOlderRelease(err, unknownPath)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/admin/move"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr/batching"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -48,7 +48,7 @@ type bulk struct {
 	s        *Service
 	matches  mark                        // of a count
 	groups   map[api.DeadLetterCount]int // likewise; the keys have no Count
-	batch    *batching.Batch
+	batch    *qmgr.Batch
 	route    move.Route
 	out      *exchange.Lines
 	reported time.Time
@@ -129,7 +129,7 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	}
 	defer x.close()
 	req, err := s.readBulkRequest(r, name)
-	b := &bulk{messageCursor: x, bulkRequest: req, s: s, batch: batching.New(x.c, s.opt.Clock), groups: map[api.DeadLetterCount]int{}}
+	b := &bulk{messageCursor: x, bulkRequest: req, s: s, batch: x.c.NewBatch(), groups: map[api.DeadLetterCount]int{}}
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
 	}

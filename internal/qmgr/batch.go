@@ -1,37 +1,32 @@
-// Package batching lets many moves or removals share one sync. Each message keeps its own unit of work, so a failure backs out only that one.
-// The dead-letter handler, MOVE QLOCAL and the bulk actions of the HTTP server use it.
-package batching
+package qmgr
 
 import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
-// A batch is committed after this many messages have been examined, or this many bytes kept.
+// A Batch is committed after this many messages have been examined, or this many bytes kept.
 const (
-	maxSteps = 100
-	maxBytes = 4 << 20
+	maxBatchSteps = 100
+	maxBatchBytes = 4 << 20
 )
 
 // Without a sync for each message, puts can overtake a consumer that keeps up with single commits. So each message adds
-// graceEach to the time for which a put may wait for a full queue.
+// batchGraceEach to the time for which a put may wait for a full queue.
 const (
-	graceEach    = time.Millisecond
-	maxGrace     = time.Second
-	pollInterval = 10 * time.Millisecond
+	batchGraceEach    = time.Millisecond
+	maxBatchGrace     = time.Second
+	batchPollInterval = 10 * time.Millisecond
 )
 
-// Batch is the units of work of one connection that wait for their commit.
+// Batch lets many moves or removals share one sync. Each message keeps its own unit of work, so a failure backs out only that one.
 type Batch struct {
-	conn  *qmgr.Conn
-	clock clock.Clock
+	conn *Conn
 
-	units        []*qmgr.Detached
+	units        []*Detached
 	after        []func()
 	steps, bytes int
 	grace        time.Duration
@@ -40,9 +35,8 @@ type Batch struct {
 	failed  int
 }
 
-// New returns an empty batch. The caller must call Commit before it waits for anything, and before it ends.
-// A batch for a single message never waits, so it needs no clock.
-func New(conn *qmgr.Conn, c clock.Clock) *Batch { return &Batch{conn: conn, clock: c} }
+// NewBatch returns an empty batch. The caller must call Commit before it waits for anything, and before it ends.
+func (c *Conn) NewBatch() *Batch { return &Batch{conn: c} }
 
 // Try makes a get or a put under syncpoint. If the batch may be why that fails, it commits the batch and repeats the call.
 func (b *Batch) Try(ctx context.Context, call func() error) error {
@@ -51,23 +45,25 @@ func (b *Batch) Try(ctx context.Context, call func() error) error {
 		switch rc := mover.Reason(err); {
 		case len(b.units) > 0 && (rc == mqi.MQRC_SYNCPOINT_LIMIT_REACHED || mover.Full(rc) || mover.Classify(rc) == mover.NoStorage):
 			if err := b.Commit(); err != nil {
-				return interrupted(err)
+				return batchInterrupted(err)
 			}
-		case !mover.Full(rc) || b.grace < pollInterval:
+		case !mover.Full(rc) || b.grace < batchPollInterval:
 			return err
 		default:
-			b.grace -= pollInterval
+			b.grace -= batchPollInterval
 			select {
-			case <-b.clock.After(pollInterval):
+			case <-b.conn.m.opt.Clock.After(batchPollInterval):
 			case <-ctx.Done():
-				return interrupted(ctx.Err())
+				return batchInterrupted(ctx.Err())
 			}
 		}
 	}
 }
 
-// interrupted keeps the caller of Try from blaming its message.
-func interrupted(cause error) error { return mqi.Wrap("MQCMIT", "", mqi.MQRC_CALL_INTERRUPTED, cause) }
+// batchInterrupted keeps the caller of Try from blaming its message.
+func batchInterrupted(cause error) error {
+	return mqi.Wrap("MQCMIT", "", mqi.MQRC_CALL_INTERRUPTED, cause)
+}
 
 // Keep adds the connection's unit of work, whose message has that many bytes.
 func (b *Batch) Keep(size int) error {
@@ -76,7 +72,8 @@ func (b *Batch) Keep(size int) error {
 	}
 	unit, err := b.conn.Detach()
 	if err == nil {
-		b.units, b.bytes, b.grace = append(b.units, unit), b.bytes+size, min(b.grace+graceEach, maxGrace)
+		b.units, b.bytes = append(b.units, unit), b.bytes+size
+		b.grace = min(b.grace+batchGraceEach, maxBatchGrace)
 	}
 	return err
 }
@@ -92,7 +89,7 @@ func (b *Batch) Then(f func()) {
 
 // Step counts a message that was examined, and commits a full batch.
 func (b *Batch) Step() error {
-	if b.steps++; b.steps < maxSteps && b.bytes < maxBytes {
+	if b.steps++; b.steps < maxBatchSteps && b.bytes < maxBatchBytes {
 		return b.failure
 	}
 	return b.Commit()
