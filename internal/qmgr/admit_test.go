@@ -38,6 +38,7 @@ forwarded  2051  2051     2053 2030   428    2031        2048      no       no  
 predicted  2051  2051     2053 2030   428    ok          2048      -        -              -    -      ok
 copy       2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
 gathered   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
+repeated   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
 retained   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
 stream     2051  2051     2053 2030   428    2031        2048      yes      yes            yes  no     2051
 `
@@ -179,8 +180,10 @@ var queueRoutes = map[string]queueRoute{
 	"again": func(r *ruleRig) mqi.RC {
 		return r.withGetter(func(h Handle) error {
 			md, pmo := r.message(mqi.MQPMO_ASYNC_RESPONSE)
-			if r.c.PutBy(bg, r, h, md, pmo, nil, true) == nil && r.c.PutAgain(r, r.body) {
-				return nil
+			if r.c.PutBy(bg, r, h, md, pmo, nil, true) == nil {
+				if done, err := r.c.Repeat(r, "", r.body); done {
+					return err
+				}
 			}
 			md, pmo = r.message(0)
 			return r.c.PutBy(bg, r, h, md, pmo, r.body, true)
@@ -232,6 +235,20 @@ var queueRoutes = map[string]queueRoute{
 			wantRC(r.t, r.c.Deliver(r), 0)
 			return rcOf(err)
 		})
+	},
+	"repeated": func(r *ruleRig) mqi.RC { // the first publication has no subscribers
+		r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(" + r.dest + ") PSPROP(NONE)")
+		defer r.ok("DELETE SUB(S)")
+		md, pmo := r.message(mqi.MQPMO_ASYNC_RESPONSE)
+		wantRC(r.t, r.c.Put1(bg, topicOD("first"), md, pmo, nil), 0)
+		done, err := r.c.Repeat(r, "t", r.body)
+		if done {
+			return r.orDeadLetter(rcOf(err))
+		}
+		if !r.persistent && len(r.body) <= r.m.limits().maxMsgL {
+			r.t.Error("the publication was not repeated")
+		}
+		return r.orDeadLetter(r.put1(topicOD("t"), 0))
 	},
 	"retained": func(r *ruleRig) mqi.RC {
 		if rc := r.put1(topicOD("t"), mqi.MQPMO_RETAIN); rc != 0 {

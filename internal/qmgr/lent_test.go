@@ -63,7 +63,7 @@ func TestLentPersistentBodyIsNotKept(t *testing.T) {
 	}
 }
 
-// PutAgain bypasses the store, so it must not repeat a persistent handoff.
+// The reader of a socket repeats puts, and must not wait for the disk then.
 func TestLentPersistentHandoff(t *testing.T) {
 	r := newBoltRig(t)
 	r.define("QLOCAL", "Q")

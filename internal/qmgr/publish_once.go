@@ -4,6 +4,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 )
 
@@ -17,7 +18,7 @@ type put1Memory struct {
 
 	message *put1Message
 
-	last lastPublished
+	attrs pubsub.Attrs // of the last call's topic; Repeat compares them
 }
 
 type put1Message struct {

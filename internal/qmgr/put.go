@@ -7,14 +7,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
-	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 )
 
 // The path of a put. An MQPUT to a queue, a topic or a distribution list, delayed or not, passes the stages of
 // putting.run. The parts for each kind of destination are in put_queue.go, publish.go, distlist.go and delay.go.
-// PutAgain, Put1Again and putAs skip the stages, but not the queue's rules in admit.go.
+// A repeated put (repeat.go) begins at send. putAs skips the stages. Neither skips the queue's rules in admit.go.
 
 // putting is one put on its way through the stages.
 type putting struct {
@@ -29,7 +28,7 @@ type putting struct {
 	due  int64 // when a delayed message is to be delivered, in Unix milliseconds
 	list *uow  // collects the puts of a distribution list outside syncpoint
 
-	attrs *pubsub.Attrs // if it is not nil, admit leaves the topic's attributes there
+	definitions definitions // for a repetition
 
 	attempt *attempt // set for a publication from another queue manager
 
@@ -44,7 +43,6 @@ type putting struct {
 	reused     *put1Message // has head and pub, if they last only for the call
 	segmentLen int          // 0 if the message fits its queue
 	group      groupPos     // h's position in logical order after the put
-	rules      again
 	warn       mqi.RC
 
 	// Set by stage.
@@ -66,8 +64,11 @@ func (p *putting) run() error {
 	if rc := p.prepare(); rc != 0 {
 		return p.followRefusal(p.failure(rc))
 	}
-	if err := p.send(); err != nil {
-		return p.followRefusal(err)
+	if err := p.sendOrFollowRefusal(); err != nil {
+		return err
+	}
+	if p.canRepeat() {
+		p.remember()
 	}
 	return p.result()
 }
@@ -90,6 +91,14 @@ func (p *putting) failure(rc mqi.RC) error {
 		p.cause = &alarm.Error{Reading: p.c.m.Alarm.Last()}
 	}
 	return mqi.Wrap(p.op, p.object(), rc, p.cause)
+}
+
+// sendOrFollowRefusal is send, and also traces a refusal.
+func (p *putting) sendOrFollowRefusal() error {
+	if err := p.send(); err != nil {
+		return p.followRefusal(err)
+	}
+	return nil
 }
 
 // send runs the stages that change queues. If one fails or panics, nothing of the put remains.

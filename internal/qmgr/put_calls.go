@@ -72,13 +72,11 @@ func (c *Conn) Put1By(ctx context.Context, by any, od *mqi.OD, md *mqi.MD, pmo *
 		c.countAsync(nil, od.ObjectType, od.ObjectName, md, pmo, err)
 		return err
 	}
-	p := putting{c: c, op: "MQPUT1", h: h, md: md, pmo: pmo, body: body, by: by}
+	p := putting{c: c, op: "MQPUT1", h: h, md: md, pmo: pmo, body: body, by: by, definitions: definitions{qm: qm}}
 	if c.put1.owns(h) {
 		defer p.endPut1()
-		err = p.runOnce(qm)
-	} else {
-		err = p.run()
 	}
+	err = p.run()
 	if h.list == nil {
 		c.putDone("MQPUT1", h, md, len(body), err)
 	} else if mixed(err) { // MQPUT1 answers in the records of the object descriptor

@@ -11,8 +11,8 @@ import (
 // admitToQueue makes its checks in the order in which IBM MQ reports their reason codes.
 func (p *putting) admitToQueue() (rc mqi.RC) {
 	c, to, now := p.c, p.to, p.c.m.opt.Clock.Now()
-	p.rules = again{h: to, cfg: to.queue.cfg.Load(), qm: c.m.QmgrDef()} // read before anything depends on them
-	p.head = &c.head                                                    // nothing keeps it after the call, except PutAgain
+	p.definitions = definitions{qm: c.m.QmgrDef(), queue: to.queue.cfg.Load()}
+	p.head = &c.head // nothing keeps it after the call
 	if p.warn, rc = c.fillHead(p.head, to, p.md, p.pmo, now); rc != 0 {
 		return rc
 	}
@@ -119,9 +119,6 @@ func (p *putting) queueResult() {
 		p.c.begun().remember(position)
 	}
 	*position = p.group
-	if p.handoff.done && p.lent && p.warn == 0 {
-		p.c.noteAgain(p.rules, p.md, p.pmo)
-	}
 	p.pmo.ResolvedQName, p.pmo.ResolvedQMgrName = res.qName, res.qmName
 	if p.pmo.Options&mqi.MQPMO_RESOLVE_LOCAL_Q != 0 {
 		p.pmo.ResolvedQName, p.pmo.ResolvedQMgrName = res.base.Name, p.c.m.opt.Name

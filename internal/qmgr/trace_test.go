@@ -18,7 +18,7 @@ func TestTraceFollowsHandoffAndRepeatedPuts(t *testing.T) {
 	defer reader.Close()
 	getter, h := r.keeps("Q"), r.openQ(r.c, "Q", mqi.MQOO_OUTPUT)
 	wantRC(t, r.lends(h, "first"), 0)
-	if !r.c.PutAgain(r, []byte("second")) || len(getter.mds) != 2 {
+	if !r.putAgain([]byte("second")) || len(getter.mds) != 2 {
 		t.Fatal("the trace has turned a fast path off")
 	}
 	for _, md := range getter.mds {

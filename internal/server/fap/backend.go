@@ -166,16 +166,14 @@ type fastPuts interface {
 	// Borrows reports whether a put that is not prompt accepts a lent body.
 	Borrows(hobj int32) bool
 
-	// Repeats reports whether the connection's last call was a PutBy that can be repeated.
+	// Repeats reports whether the connection's last call was a PutBy or Put1By that can be repeated.
 	Repeats() bool
-	// PutAgain repeats it with other data, which are lent. With false nothing has happened, and the message has to go through
-	// PutBy.
-	PutAgain(by any, body []byte) bool
+	// Repeat repeats it with other data, which is lent, and for Put1By with another topic string. If done is false nothing has
+	// happened, and the message has to go through that call. The connection counts a failure itself.
+	Repeat(by any, topic string, body []byte) (done bool, err error)
 
 	// Put1HandsOff reports whether the reader is to run an MQPUT1 to a topic.
 	Put1HandsOff() bool
-	// Put1Again repeats the last call, an MQPUT1, with another topic string and lent data. With false it has to go through Put1By.
-	Put1Again(topic string, body []byte) bool
 
 	// Gather says that PutBy may leave the copies of an asynchronous publication to Deliver. That follows before any other
 	// call, and before bodies that were lent are used again.

@@ -205,7 +205,7 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 	} else {
 		c.taker = nil
 		err = c.conn.PutBy(c.ctx, c, a.Hobj, md, pmo, b.Data, now || m.lent)
-		c.again = now && c.conn.Repeats()
+		c.noteRepeats(wire.MQPUT, now)
 		if now && options&mqi.MQPMO_ASYNC_RESPONSE != 0 && c.conn.Gathered() == 0 {
 			c.overtaken(a.Hobj, 1)
 		}
@@ -235,7 +235,7 @@ func (c *conv) put1(m call, b *wire.Put1, by any) error {
 	options, odVersion, mdVersion, pmoVersion := pmo.Options, od.Version, md.Version, pmo.Version
 	odRoom, pmoRoom := len(od.ResponseRecords), len(pmo.ResponseRecords)
 	err := c.tooLong("MQPUT1", len(b.Data))
-	c.again1 = err == nil && by != nil
+	c.repeats = 0
 	if err != nil {
 		c.countAsync(-1, od.ObjectName, md, pmo, err)
 	} else {

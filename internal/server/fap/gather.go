@@ -17,7 +17,7 @@ func (c *conv) putNow(m call) (served bool, err error) {
 	}
 	c.conn.Gather()
 	hobj, served, err := c.putOne(m, false)
-	for follows && served && err == nil && (c.again || c.conn.Gathered() > 0) {
+	for follows && served && err == nil && (c.repeats == wire.MQPUT || c.conn.Gathered() > 0) {
 		m = next
 		c.k.takePut(m, size)
 		c.turn.follow = c.conn.Gathered() >= followFrom // the next one may find no room and send them
@@ -33,7 +33,7 @@ func (c *conv) putNow(m call) (served bool, err error) {
 
 // putAgain serves an MQPUT as the one before it, if it differs from that in nothing but its data.
 func (c *conv) putAgain(m call) (hobj int32, served bool) {
-	if !c.again {
+	if c.repeats != wire.MQPUT {
 		return 0, false
 	}
 	if m.h.Req = c.putHead.Req; m.h != c.putHead {
@@ -43,12 +43,27 @@ func (c *conv) putAgain(m call) (hobj int32, served bool) {
 	if !ok || len(data) > c.k.link.Load().maxMsg {
 		return 0, false
 	}
-	c.taker = nil
-	if !c.conn.PutAgain(c, data) {
-		return 0, false
+	return hobj, c.repeat(hobj, "", data)
+}
+
+// noteRepeats follows a put. With eligible, the next call of that kind may be served by repeat.
+func (c *conv) noteRepeats(kind wire.Type, eligible bool) {
+	c.repeats = 0
+	if eligible && c.conn.Repeats() {
+		c.repeats = kind
 	}
-	c.overtaken(hobj, 1)
-	return hobj, true
+}
+
+// repeat serves an asynchronous put as a repetition of the last. With false nothing has happened.
+func (c *conv) repeat(hobj int32, topic string, data []byte) bool {
+	c.taker = nil
+	done, _ := c.conn.Repeat(c, topic, data) // MQSTAT reports a failure
+	if done {
+		c.noteRepeats(c.repeats, true)
+		c.overtaken(hobj, 1)
+		c.runWoken()
+	}
+	return done
 }
 
 // sendGathered ends what putNow began.
@@ -69,7 +84,7 @@ func (c *conv) putOne(m call, block bool) (hobj int32, served bool, err error) {
 	if hobj, served = c.putAgain(m); served {
 		return hobj, true, nil
 	}
-	c.again = false
+	c.repeats = 0
 	codec, ok := m.h.Codec()
 	if !ok {
 		return 0, true, c.badStructure(m, ccsidError(m.h.CCSID))

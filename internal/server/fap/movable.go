@@ -132,7 +132,7 @@ func (c *conv) notePut(md *mqi.MD, options int32, err error) {
 		c.k.groups.note(md, true)
 	}
 	if replyTo := strings.TrimSpace(md.ReplyToQ); replyTo != "" && md.MsgType != mqi.MQMT_REPLY {
-		c.again = false // repeated puts would not be counted
+		c.repeats = 0 // repeated puts would not be counted
 		c.k.requests.add(replyTo, c.k.s.opt.Clock.Now())
 	}
 }

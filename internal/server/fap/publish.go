@@ -22,12 +22,12 @@ func (c *conv) publishNow(m call) (served bool, err error) {
 	b, repeats, err := c.puts1.Decode(m.body, codec)
 	defer func() { b.Data = nil }()
 	if err != nil {
-		c.again1 = false
+		c.repeats = 0
 		return true, c.badStructure(m, err)
 	}
 	od := &b.OD
 	plain := od.Version == 4 && od.RecsPresent == 0 && od.ObjectName == "" && od.ObjectQMgrName == "" && od.SelectionString == ""
-	if repeats && plain && c.again1 && c.tooLong("MQPUT1", len(b.Data)) == nil && c.conn.Put1Again(od.ObjectString, b.Data) {
+	if repeats && plain && c.repeats == wire.MQPUT1 && c.tooLong("MQPUT1", len(b.Data)) == nil && c.repeat(noHandle, od.ObjectString, b.Data) {
 		return true, nil
 	}
 	b.Data = bytes.Clone(b.Data)
@@ -37,7 +37,7 @@ func (c *conv) publishNow(m call) (served bool, err error) {
 	async := b.PMO.Options&mqi.MQPMO_ASYNC_RESPONSE != 0
 	c.taker = nil
 	c.waitDisk(func() { err = c.put1(m, b, c) })
-	c.again1 = plain && c.again1
+	c.noteRepeats(wire.MQPUT1, plain && c.tooLong("MQPUT1", len(b.Data)) == nil) // otherwise the connection has not seen it
 	if async {
 		c.overtaken(noHandle, 1)
 	}

@@ -49,6 +49,30 @@ func (r *rig) lends(h Handle, text string, change ...func(*mqi.MD, *mqi.PMO)) er
 	return r.c.PutBy(bg, r, h, &md, &pmo, []byte(text), true)
 }
 
+// putAgain reports whether the last put has been repeated, which must then succeed.
+func (r *rig) putAgain(body []byte) bool {
+	r.t.Helper()
+	done, err := r.c.Repeat(r, "", body)
+	wantRC(r.t, err, 0)
+	return done
+}
+
+func TestRepeatedPutWithoutAGetterIsQueued(t *testing.T) {
+	r := newRig(t)
+	r.define("QLOCAL", "Q")
+	x, h := r.keeps("Q"), r.openQ(r.c, "Q", inOut)
+	wantRC(t, r.lends(h, "first"), 0)
+	x.w.Cancel()
+	lent := []byte("second")
+	if !r.putAgain(lent) {
+		t.Fatal("it was not put again")
+	}
+	clear(lent)
+	if got, _ := r.get(r.c, h, 0); got != "second" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // A message that is put again is the one that PutBy would have put: the getter, the counts of the queue and of MQSTAT see no
 // difference.
 func TestPutAgain(t *testing.T) {
@@ -68,7 +92,7 @@ func TestPutAgain(t *testing.T) {
 			for i, text := range []string{"first", "second", "", "fourth"} {
 				if i%2 == 0 { // the longer way
 					wantRC(t, r.lends(h, text, change), 0)
-				} else if !r.c.Repeats() || !r.c.PutAgain(r, []byte(text)) {
+				} else if !r.c.Repeats() || !r.putAgain([]byte(text)) {
 					t.Fatal("it was not put again")
 				}
 			}
@@ -111,7 +135,7 @@ func TestPutAgainLater(t *testing.T) {
 	x, h := r.keeps("Q"), r.openQ(r.c, "Q", mqi.MQOO_OUTPUT)
 	wantRC(t, r.lends(h, "now"), 0)
 	r.clk.Advance(72 * time.Hour)
-	if !r.c.PutAgain(r, []byte("later")) {
+	if !r.putAgain([]byte("later")) {
 		t.Fatal("it was not put again")
 	}
 	now, _ := msghead.PutDateTime(r.clk.Now())
@@ -169,7 +193,7 @@ func TestPutAgainRefused(t *testing.T) {
 			}
 			tc.then(r, h)
 			n := len(x.got)
-			if r.c.PutAgain(r, []byte("second")) {
+			if r.putAgain([]byte("second")) {
 				t.Error("it was put again")
 			}
 			if len(x.got) != n {
@@ -186,7 +210,7 @@ func TestPutAgainAlias(t *testing.T) {
 	r.define("QALIAS", "A", "TARGET", "Q")
 	x, h := r.keeps("Q"), r.openQ(r.c, "A", mqi.MQOO_OUTPUT)
 	wantRC(t, r.lends(h, "first"), 0)
-	if len(x.got) != 1 || r.c.Repeats() || r.c.PutAgain(r, nil) {
+	if len(x.got) != 1 || r.c.Repeats() || r.putAgain(nil) {
 		t.Errorf("taken %q, repeats %v", x.got, r.c.Repeats())
 	}
 }
@@ -201,14 +225,14 @@ func TestPutAgainShares(t *testing.T) {
 	}
 	h := r.openQ(r.c, "Q", mqi.MQOO_OUTPUT)
 	wantRC(t, r.lends(h, "0"), 0)
-	const n = 6 * stayMost
+	const n = 6 * runLength
 	for i := 1; i <= n; i++ {
-		if !r.c.PutAgain(r, fmt.Append(nil, i)) {
+		if !r.putAgain(fmt.Append(nil, i)) {
 			t.Fatal(i)
 		}
 	}
 	for i, x := range all {
-		if len(x.got) < stayMost || len(x.got) > 3*stayMost {
+		if len(x.got) < runLength || len(x.got) > 3*runLength {
 			t.Errorf("getter %d of %d messages has %d", i, n, len(x.got))
 		}
 	}

@@ -54,11 +54,17 @@ func (w *twin) put(queue, kind string, body []byte) {
 	w.last = now
 	lent := bytes.Clone(body)
 	defer clear(lent) // the read buffer is used again
-	if same && w.repeats && w.c.PutAgain(w, lent) {
-		w.repeated++
-		return
+	var done bool
+	var err error
+	if same && w.repeats {
+		done, err = w.c.Repeat(w, "", lent)
 	}
-	if err := w.c.PutBy(bg, w, w.hs[queue], &md, &pmo, lent, true); err != nil {
+	if done {
+		w.repeated++
+	} else {
+		err = w.c.PutBy(bg, w, w.hs[queue], &md, &pmo, lent, true)
+	}
+	if err != nil {
 		_, rc := mqi.Reason(err)
 		w.said = append(w.said, fmt.Sprintf("%s %s %d", queue, kind, rc))
 	}

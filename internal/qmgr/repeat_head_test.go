@@ -25,7 +25,7 @@ func TestPutAgainExtension(t *testing.T) {
 	old := func(md *mqi.MD, _ *mqi.PMO) { md.Version, md.Format = 1, mqi.MQFMT_MD_EXTENSION }
 	for i, text := range []string{"first", "second", "third"} {
 		b := body(i+1, text)
-		if !r.c.PutAgain(r, b) {
+		if !r.putAgain(b) {
 			wantRC(t, r.lends(h, string(b), old), 0)
 		}
 	}
@@ -71,7 +71,7 @@ func TestPutAgainChangedMeanwhile(t *testing.T) {
 			if y.change != nil || len(x.got) != 1 {
 				t.Fatalf("taken %q", x.got)
 			}
-			if r.c.PutAgain(r, []byte("second")) {
+			if r.putAgain([]byte("second")) {
 				t.Errorf("put again as what it is no longer: %+v", x.mds[len(x.mds)-1])
 			}
 		})

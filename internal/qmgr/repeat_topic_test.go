@@ -24,8 +24,10 @@ import (
 type topicTwin struct {
 	*psRig
 	publisher *Conn
+	mqtt      *TopicClient
 	lastKind  string
 	repeated  int
+	mayRepeat int // publications of mqtt
 	ids       map[mqi.ID]int
 	seen      []string // everything that applications and operators have seen
 }
@@ -40,7 +42,10 @@ func newTopicTwin(t *testing.T, fast bool) *topicTwin {
 		w.ok(command)
 	}
 	var err error
-	w.publisher, err = w.m.Connect(bg, auth.Identity{User: "pub", UID: 1002, Groups: []string{"staff"}}, ConnectOptions{ApplName: "publisher"})
+	user := auth.Identity{User: "pub", UID: 1002, Groups: []string{"staff"}}
+	w.publisher, err = w.m.Connect(bg, user, ConnectOptions{ApplName: "publisher"})
+	wantRC(t, err, 0)
+	w.mqtt, err = w.m.subs.ConnectTopicClient(bg, user, ConnectOptions{ApplName: "mqtt"})
 	wantRC(t, err, 0)
 	return w
 }
@@ -56,14 +61,32 @@ func (w *topicTwin) publish(topic, kind string, options int32, body []byte) {
 	w.lastKind = kind
 	lent := bytes.Clone(body)
 	defer clear(lent)
-	if kind == last && w.publisher.Put1Again(topic, lent) {
-		w.repeated++
-		return
+	if kind == last {
+		if done, _ := w.publisher.Repeat(w, topic, lent); done {
+			w.repeated++
+			return
+		}
 	}
 	err := w.publisher.Put1By(bg, w, topicOD(topic), &md, &pmo, body)
 	if _, rc := mqi.Reason(err); pmo.Options&mqi.MQPMO_ASYNC_RESPONSE == 0 {
 		w.see(topic, rc, w.describe(md), pmo)
 	}
+}
+
+// publishByMQTT sends a message whose kind decides its properties, expiry and persistence.
+func (w *topicTwin) publishByMQTT(topic, kind string, retain bool, body []byte) {
+	m := &TopicMessage{Topic: topic, Body: body, Lent: true, Expiry: mqi.MQEI_UNLIMITED, Retain: retain, Persistent: kind == "old"}
+	switch kind {
+	case "new ids":
+		m.Properties = mqi.EncodeProps([]mqi.Property{{Name: "usr.kind", Value: mqi.PropString(kind), PD: mqi.DefaultPD()}})
+	case "expires":
+		m.Expiry = 1000
+	}
+	if w.mqtt.repeats(m) {
+		w.mayRepeat++
+	}
+	w.see(topic, w.mqtt.Publish(bg, w, m, false))
+	clear(body)
 }
 
 // describe numbers the identifiers that the queue manager has made.
@@ -134,12 +157,13 @@ func chooseAlternatives(rnd *rand.Rand, text string) string {
 
 func (w *topicTwin) play(seed uint64) {
 	rnd, kinds := rand.New(rand.NewPCG(seed, 1)), slices.Sorted(maps.Keys(putKinds))
-	kind, options := "plain", int32(mqi.MQPMO_RETAIN)
+	kind, options, byMQTT := "plain", int32(mqi.MQPMO_RETAIN), false
 	for i := range 1500 {
 		switch n := rnd.IntN(100); {
 		case n < 6:
 			kind = []string{"plain", "as queue", "new ids", kinds[rnd.IntN(len(kinds))]}[rnd.IntN(4)]
 			options = []int32{0, mqi.MQPMO_RETAIN, mqi.MQPMO_RETAIN}[rnd.IntN(3)]
+			byMQTT = rnd.IntN(3) == 0
 		case n < 14:
 			command := chooseAlternatives(rnd, topicChanges[rnd.IntN(len(topicChanges))])
 			w.see(command, w.cmd(command).Failed())
@@ -155,7 +179,12 @@ func (w *topicTwin) play(seed uint64) {
 			if n == 99 {
 				topic = chooseAlternatives(rnd, "{|$SYS/MQ/x|/|a/#|"+strings.Repeat("x", 10241)+"}")
 			}
-			w.publish(topic, kind, options, fmt.Appendf(make([]byte, []int{0, 0, 0, 505, 600}[rnd.IntN(5)]), "body %d", i))
+			body := fmt.Appendf(make([]byte, []int{0, 0, 0, 505, 600}[rnd.IntN(5)]), "body %d", i)
+			if byMQTT {
+				w.publishByMQTT(topic, kind, options != 0, body)
+			} else {
+				w.publish(topic, kind, options, body)
+			}
 		}
 	}
 	w.asyncStatus()
@@ -175,6 +204,9 @@ func TestFastPathsOfTopicsChangeNoResult(t *testing.T) {
 			}
 			if fast.repeated == 0 || slow.repeated > 0 {
 				t.Errorf("%d calls were repeated with fast paths, and %d without", fast.repeated, slow.repeated)
+			}
+			if fast.mayRepeat == 0 || slow.mayRepeat > 0 {
+				t.Errorf("%d MQTT publications could be repeated with fast paths, and %d without", fast.mayRepeat, slow.mayRepeat)
 			}
 		})
 	}
