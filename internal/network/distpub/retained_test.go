@@ -1,7 +1,6 @@
 package distpub_test
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,10 +8,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 const (
@@ -248,24 +245,6 @@ func TestRefreshRepairsGapsWithoutDuplicates(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestNeighborWithoutReceiptsGetsWhatHasExpired(t *testing.T) {
-	inTree(t, "after a long outage", func(w *simulation, a, _, _ *site) {
-		reply := func() {
-			snapshot := proxysub.Message{From: "B", Update: &proxysub.Update{Part: 1, Last: true}}
-			w.deliver(transmission{"B", "A", xmitq.Header{RemoteQName: control, MD: mqi.DefaultMD()}, snapshot.Encode()})
-		}
-		reply()
-		a.crash()
-		w.pass(24 * time.Hour)
-		a.subscribe("S", "late")
-		w.pass(24 * time.Hour)
-		sent := w.intercept("A", "B", reply)
-		if !slices.ContainsFunc(sent, func(m transmission) bool { return bytes.Contains(m.body, []byte("TOPIC:late")) }) {
-			w.Error("the subscription was not sent again")
-		}
-	})
 }
 
 func TestNewTopicHostFetchesRetainedPublications(t *testing.T) {

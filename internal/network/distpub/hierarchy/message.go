@@ -17,7 +17,7 @@ const (
 	Left    Kind = "left"    // confirms Leave
 	Advance Kind = "advance" // announces a new epoch
 	Unknown Kind = "unknown" // the sender has no relation to the receiver
-	Receipt Kind = "receipt" // confirms a serial; only for partners that number their messages
+	Receipt Kind = "receipt" // confirms a serial
 )
 
 // Level is the set of rules that this release follows. Releases up to 0.6.0 announce none.

@@ -132,7 +132,7 @@ func (p *partner) receive(in packet) {
 	}
 	p.arriving = in.update
 	asked, _ := p.receiver.Receive(in.update, p) // after an error the update is dead-lettered
-	p.sender.Heard(in.update, p.clock())
+	p.sender.Heard(p.clock())
 	p.received = p.receiver.Stored()
 	p.flight = append(p.flight, packet{to: p.other, receipt: p.receiver.Receipt()})
 	if asked {
