@@ -33,7 +33,7 @@ func (e *Engine) followHosts() {
 				begun = append(begun, pubsub.Branch(topic))
 			}
 		}
-		// An older host may deliver duplicates. A new one has announced no level yet, and asks by itself.
+		// A host that has announced no level yet is new here, and asks by itself.
 		if len(begun) > 0 && e.exchanges.levelOf(member) >= hierarchy.Level {
 			e.replays.Add(replay.Job{Peer: member, Patterns: begun, Repair: true})
 		}

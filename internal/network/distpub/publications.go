@@ -292,7 +292,7 @@ func (a *arrival) oweClear(string, []pubsub.Peer) []pubsub.Forward {
 
 func (a *arrival) passClear(string) []pubsub.Forward {
 	v := a.e.view.Load()
-	copies, notes := v.PassClear(live{a.e}, a.routed, a.e.m.Clock().Now())
+	copies, notes := v.PassClear(live{a.e}, a.routed)
 	a.e.reportNotes(v, notes)
 	return copies
 }

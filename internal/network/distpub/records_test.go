@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
@@ -252,7 +253,8 @@ func TestGlobalClear(t *testing.T) {
 	inTree(t, "continues once a neighbor is upgraded", func(w *simulation, a, b, c *site) {
 		a.retain("N/1", "x", persistently)
 		c.readOnce()
-		withoutLevel := proxysub.Message{From: "B", Update: &proxysub.Update{Part: 1, Last: true}}
+		series := hierarchy.Serial(0).Next(b.Now().Add(time.Second))
+		withoutLevel := proxysub.Message{From: "B", Update: &proxysub.Update{Series: series, Seq: 1, Part: 1, Last: true}}
 		w.deliver(transmission{"B", "A", xmitq.Header{RemoteQName: control, MD: mqi.DefaultMD()}, withoutLevel.Encode()})
 		w.stopped[[2]string{"B", "A"}] = true
 		a.clearTopic("N/1", "GLOBAL")

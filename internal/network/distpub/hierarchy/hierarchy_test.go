@@ -204,8 +204,11 @@ func TestChildOfTheSameNameIsRefusedUntilForgotten(t *testing.T) {
 	n := newNetwork(t, 1)
 	n.states["A"] = State{Epoch: 1, Children: []Child{{Name: "B", QMID: "older", Since: 1}}}
 	_, effects := Node{Name: "A"}.Step(n.states["A"], 5, Receive{From: "B", Message: Message{Kind: Join, Since: 5, Epoch: 5, QMID: "newer"}})
-	if m := effects.Sends[0].Message; m.Kind != Refuse || !strings.Contains(m.Reason, "CHILD(B)") {
-		t.Fatalf("reply %+v", m)
+	refuses := func(s Send) bool {
+		return s.Message.Kind == Refuse && s.Message.Since == 5 && strings.Contains(s.Message.Reason, "CHILD(B)")
+	}
+	if !slices.ContainsFunc(effects.Sends, refuses) {
+		t.Fatalf("replies %+v", effects.Sends)
 	}
 	n.step("A", Forget("B"))
 	n.step("B", SetParent("A"))

@@ -38,8 +38,8 @@ type Message struct {
 type Publication struct {
 	Path  []string        `json:"path,omitempty"` // queue managers passed before the sender
 	Epoch hierarchy.Epoch `json:"epoch,omitempty"`
-	// At is when a publication on a clustered topic was published. It takes the place of the epoch in a cluster that has
-	// members with a release up to 0.6.0, which share no epoch.
+	// At is when a publication on a clustered topic was published, and takes the place of the epoch. It is only read and passed on:
+	// 0.9.0 sets it in replays, and queued publications have it if their cluster had members with 0.6.0 or earlier.
 	At    hierarchy.Epoch `json:"at,omitempty"`
 	Relay bool            `json:"relay,omitempty"` // the receiver is to pass it on as the topic host
 	Spare bool            `json:"spare,omitempty"` // no proxy subscription asked for this copy in a hierarchy

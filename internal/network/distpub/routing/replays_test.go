@@ -16,7 +16,7 @@ func replayed(record routing.Replay) func(*testing.T, *situation) string {
 		var all []routing.Note
 		for _, to := range s.Peers {
 			record.To, record.Topic, record.Subscribed, record.Repair = to, s.p.Topic, slices.Contains(s.interested, to), s.p.Header.Repair
-			header, notes := s.ReplayHeader(s, record, now)
+			header, notes := s.ReplayHeader(s, record)
 			all = append(all, notes...)
 			if header != nil {
 				list = append(list, pubsub.Forward{Peer: to, Header: header})
@@ -29,34 +29,31 @@ func replayed(record routing.Replay) func(*testing.T, *situation) string {
 func oweClear(t *testing.T, s *situation) string { return s.describe(t, s.OweClear(s.p), nil) }
 
 func passClear(t *testing.T, s *situation) string {
-	list, notes := s.PassClear(s, s.p, now)
+	list, notes := s.PassClear(s, s.p)
 	return s.describe(t, list, notes)
 }
 
 func inGap(_ *testing.T, s *situation) string { return fmt.Sprint(s.InGap(s.p.From, s.p.Header.Epoch)) }
 
-func slowClock(s *situation) { s.State.Epoch = 2_000_000 }
-
 func TestReplayOfPublication(t *testing.T) {
 	check(t, replayed(routing.Replay{HasBody: true}), []row{
-		{"to the neighbors that subscribe", given(wanted("KID A@C"), repair, older("KID")), "KID(30 down repair)"},
-		{"and the members of the topic's cluster", given(on("direct"), wanted("B@C Z@D")), "B@C(30 at=999999)"},
-		{"never before the epoch", given(on("direct"), wanted("B@C"), slowClock), "B@C(2000000 at=2000000)"},
-		{"only to the hosts, which do not subscribe", given(on("there"), wanted("B@C")), "A@C(30 at=999999 relay)"},
-		{"a host serves subscribers, not other hosts", given(on("here"), wanted("B@C")), "B@C(30 at=999999)"},
+		{"to the neighbors that subscribe", given(wanted("KID A@C"), repair, unanswered("KID")), "KID(30 down repair)"},
+		{"and the members of the topic's cluster", given(on("direct"), wanted("B@C Z@D")), "B@C(30)"},
+		{"only to the hosts, which do not subscribe", given(on("there"), wanted("B@C")), "A@C(30 relay)"},
+		{"a host serves subscribers, not other hosts", given(on("here"), wanted("B@C")), "B@C(30)"},
 	})
 }
 
 func TestReplayOfExpiredPublication(t *testing.T) {
 	check(t, replayed(routing.Replay{}), []row{
-		{"an older release would not understand it", given(wanted("TOP KID"), older("KID")), "TOP(30)"},
+		{"not to a peer that has not answered", given(wanted("TOP KID"), unanswered("KID")), "TOP(30)"},
 	})
 }
 
 func TestReplayOfClear(t *testing.T) {
 	check(t, replayed(routing.Replay{Cleared: true}), []row{
-		{"it needs no subscription", given(older("A")), "TOP(30), KID(30 down)"},
-		{"an older release keeps its value", given(older("KID")), "TOP(30), withheld KID plain"},
+		{"it needs no subscription", given(unanswered("A")), "TOP(30), KID(30 down)"},
+		{"it waits for a peer that has not answered", given(unanswered("KID")), "TOP(30), withheld KID plain"},
 	})
 }
 
@@ -72,7 +69,7 @@ func TestOweClear(t *testing.T) {
 func TestPassClear(t *testing.T) {
 	check(t, passClear, []row{
 		{"not to a peer on its path", given(from("A@C", 30, "TOP"), repair), "KID(30 down repair)"},
-		{"nor to an older release", given(from("TOP", 30), older("KID")), "withheld KID plain"},
+		{"nor to one that has not answered", given(from("TOP", 30), unanswered("KID")), "withheld KID plain"},
 	})
 }
 
