@@ -17,6 +17,7 @@ const (
 	msgStateLost         = "AMQ5820W"
 	msgAwaited           = "AMQ5827I"
 	msgResynchronized    = "AMQ5828W"
+	msgOldNeighbor       = "AMQ5829W"
 	msgRecovering        = "AMQ5830W"
 	msgRecovered         = "AMQ5831I"
 	msgRecoveryOverdue   = "AMQ5832W"
