@@ -15,7 +15,8 @@ type SubExtra struct {
 	Group  bool   // MQSO_GROUP_SUB
 	Shared bool   // several may have it open
 	Inbox  bool   // it belongs to an MQTT session
-	// Announced is Topic as other queue managers know it, which can have surrogates. SetSubExtra stores it if it is set.
+	// Announced is Topic as other queue managers know it. It has surrogates if 0.9.0 or earlier created the subscription for a Java
+	// client, and identifies its proxy subscriptions. SetSubExtra stores it if it is set.
 	Announced string
 	Expires   int64 // Unix milliseconds, 0 never
 }
