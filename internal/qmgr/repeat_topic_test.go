@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -173,7 +174,9 @@ func (w *topicTwin) play(seed uint64) {
 			w.asyncStatus()
 			w.see(w.publisher.Commit(bg))
 		case n < 18:
+			synctest.Wait() // subscriptions that are behind catch up in the background
 			w.clk.Advance(time.Second)
+			synctest.Wait()
 		default:
 			topic := chooseAlternatives(rnd, "{a|a/b|a/b|c|c}{|/1|/2|/3|/4/5}")
 			if n == 99 {
@@ -196,19 +199,23 @@ func (w *topicTwin) play(seed uint64) {
 func TestFastPathsOfTopicsChangeNoResult(t *testing.T) {
 	for seed := range uint64(testtier.ByBudget(6, 300, 3000)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			fast, slow := newTopicTwin(t, true), newTopicTwin(t, false)
-			fast.play(seed)
-			slow.play(seed)
-			if diff := cmp.Diff(slow.seen, fast.seen); diff != "" {
-				t.Errorf("(-FastPaths=NO +FastPaths=YES)\n%.6000s", diff)
-			}
-			if fast.repeated == 0 || slow.repeated > 0 {
-				t.Errorf("%d calls were repeated with fast paths, and %d without", fast.repeated, slow.repeated)
-			}
-			if fast.mayRepeat == 0 || slow.mayRepeat > 0 {
-				t.Errorf("%d MQTT publications could be repeated with fast paths, and %d without", fast.mayRepeat, slow.mayRepeat)
-			}
+			synctest.Test(t, func(t *testing.T) { compareTopicTwins(t, seed) })
 		})
+	}
+}
+
+func compareTopicTwins(t *testing.T, seed uint64) {
+	fast, slow := newTopicTwin(t, true), newTopicTwin(t, false)
+	fast.play(seed)
+	slow.play(seed)
+	if diff := cmp.Diff(slow.seen, fast.seen); diff != "" {
+		t.Errorf("(-FastPaths=NO +FastPaths=YES)\n%.6000s", diff)
+	}
+	if fast.repeated == 0 || slow.repeated > 0 {
+		t.Errorf("%d calls were repeated with fast paths, and %d without", fast.repeated, slow.repeated)
+	}
+	if fast.mayRepeat == 0 || slow.mayRepeat > 0 {
+		t.Errorf("%d MQTT publications could be repeated with fast paths, and %d without", fast.mayRepeat, slow.mayRepeat)
 	}
 }
 
