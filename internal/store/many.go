@@ -125,9 +125,15 @@ func (s *state) many(table Table, keys [][]byte, places []int, fn func(i int, v 
 		}
 		c := b.Cursor()
 		key := []byte{'k'}
+		var k, rec []byte
 		for _, i := range places {
 			key = append(key[:1], keys[i]...)
-			k, rec := c.Seek(key)
+			if k != nil { // the keys of a branch are usually neighbors
+				k, rec = c.Next()
+			}
+			if !bytes.Equal(k, key) {
+				k, rec = c.Seek(key)
+			}
 			if !bytes.Equal(k, key) {
 				continue
 			}
