@@ -229,16 +229,17 @@ func (t *Tree) RetainedForSub(f *Filter, p Page) ([]RetainedAt, Page) {
 }
 
 func (t *Tree) retainedPage(f *Filter, p Page, blocks bool) ([]RetainedAt, Page) {
-	const fewRetained = 64 // a page with more is likely to fill
+	const fewRetained = 64 // a page with more is likely to fill, as is one that follows another
 	now := t.clk.Now().UnixNano()
 	var out []RetainedAt
+	follows := p.started
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	p = t.walk(f, p, func(n *Node, _, _ int) (int, bool) {
 		if !t.mem.hasRetained(n, now) || (blocks && f.wild && t.mem.blockDepth(n) > f.lits) {
 			return 0, false
 		}
-		if len(out) == fewRetained {
+		if len(out) == fewRetained || len(out) == 0 && follows {
 			out = slices.Grow(out, max(0, p.rows()-len(out)))
 		}
 		out = append(out, t.mem.retainedAt(n, t.mem.topic(n)))
