@@ -28,7 +28,8 @@ relay C "$tmp/c"
 
 step 'hello.cbl does the same in COBOL'
 if command -v cobc >/dev/null; then
-  cobc -x -A -std=gnu17 -fstatic-call -fbinary-byteorder=native -fnotrunc -o "$tmp/cobol" hello.cbl -I"$MQM/inc/cobcpy64" -L"$MQM/lib64" -lmqmcb
+  cobc -x -A -std=gnu17 -fstatic-call -fbinary-byteorder=native -fnotrunc -o "$tmp/cobol" hello.cbl \
+    -I"$MQM/inc/cobcpy64" -L"$MQM/lib64" -lmqmcb
   relay COBOL "$tmp/cobol"
 else
   echo 'SKIPPED: GnuCOBOL is not installed'

@@ -110,6 +110,17 @@ SCENARIO(credentials) {
     }
 }
 
+SCENARIO(distant_credentials) {
+    reset("CD");
+    USES("CD");
+    p.csp.AuthenticationType = MQCSP_AUTH_USER_ID_AND_PWD;
+    p.csp.CSPUserIdPtr = "chief";
+    p.csp.CSPUserIdLength = 5;
+    p.csp.CSPPasswordPtr = "a long password";
+    p.csp.CSPPasswordLength = strlen(p.csp.CSPPasswordPtr);
+    REFUSED(MQRC_PASSWORD_PROTECTION_ERROR);
+}
+
 static void reset_tls(const char *channel, const char *keys) {
     reset(channel);
     SET(p.cd.SSLCipherSpec, "ANY_TLS12_OR_HIGHER");
