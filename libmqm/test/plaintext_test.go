@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
@@ -15,9 +16,8 @@ import (
 const distantHost = `ip link set lo up && ip addr add 192.0.2.1/32 dev lo && ip route add local 192.0.2.2 dev lo src 192.0.2.1 && exec "$@"`
 
 func TestPasswordDoesNotLeaveTheMachineInPlaintext(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("SKIPPED: only root can create a network namespace")
-	}
+	testtier.Long(t)
+	needRoot(t)
 	if os.Getenv("IN_NAMESPACE") == "" {
 		cmd := exec.CommandContext(t.Context(), "unshare", "-n", "sh", "-c", distantHost, "sh", os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), "IN_NAMESPACE=1", "REQUIRE_MQI=1")

@@ -81,7 +81,7 @@ func TestAgentThatCannotStartIsReported(t *testing.T) {
 
 func needRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("SKIPPED: changing the user needs root; make test-root runs this test")
+		t.Skip("SKIPPED: this needs root; make test-root runs this test")
 	}
 }
 
