@@ -85,12 +85,18 @@ func (c *catchUp) add(s *pubsub.Sub, topics *missed.Topics) *behindSub {
 // all returns the subscriptions in the order of their creation.
 func (c *catchUp) all() []*behindSub {
 	c.mu.Lock()
-	list := slices.Collect(maps.Keys(c.subs))
-	c.mu.Unlock()
-	slices.SortFunc(list, func(a, b *behindSub) int {
+	defer c.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(c.subs), func(a, b *behindSub) int {
 		return cmp.Compare(a.sub.Owner.(*subState).born, b.sub.Owner.(*subState).born)
 	})
-	return list
+}
+
+// remove follows the closing of b's topics.
+func (c *catchUp) remove(b *behindSub) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.subs, b)
+	b.sub.Owner.(*subState).behind.CompareAndSwap(b, nil)
 }
 
 // loadBehind follows the load of the subscriptions and of the retained publications.
@@ -176,10 +182,7 @@ func (subs *Subscriptions) catchUpAll() {
 			continue
 		}
 		done = append(done, b)
-		c.mu.Lock()
-		delete(c.subs, b)
-		b.sub.Owner.(*subState).behind.CompareAndSwap(b, nil)
-		c.mu.Unlock()
+		c.remove(b)
 	}
 	subs.saveBehind(left, done)
 }
