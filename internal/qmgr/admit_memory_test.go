@@ -47,12 +47,12 @@ func TestOnlyAFlowStoresRepliesDuringAnAlarm(t *testing.T) {
 
 // alarmRig has a backlog on IN and on OUT, and an empty queue EMPTY.
 type alarmRig struct {
-	*psRig
+	*rig
 	in, out, empty Handle
 }
 
 func newAlarmRig(t *testing.T, level alarm.Level, commands ...string) *alarmRig {
-	r := &alarmRig{psRig: newPSRig(t)}
+	r := &alarmRig{rig: newRig(t, started)}
 	for _, command := range append([]string{"DEFINE QLOCAL(IN)", "DEFINE QLOCAL(OUT)", "DEFINE QLOCAL(EMPTY) MAXDEPTH(99999)"}, commands...) {
 		r.ok(command)
 	}

@@ -45,7 +45,7 @@ stream     2051  2051     2053 2030   428    2031        2048      yes      yes 
 
 // ruleRig sends a message to the queue dest, which a rule defines.
 type ruleRig struct {
-	*psRig
+	*rig
 	route      queueRoute
 	dest       string
 	body       []byte
@@ -123,7 +123,7 @@ func (r *ruleRig) committed(queue string) bool {
 
 // withGetter runs put while a getter waits on the queue BASE, or on dest if there is none.
 func (r *ruleRig) withGetter(put func(h Handle) error) mqi.RC {
-	name, c, x := r.dest, r.connect("getter"), &keeper{}
+	name, c, x := r.dest, r.connectAs("getter"), &keeper{}
 	defer c.Break()
 	if r.m.Lookup(ClassQueue, "BASE") != nil {
 		name = "BASE"
@@ -257,14 +257,9 @@ var queueRoutes = map[string]queueRoute{
 		return r.subscribed(func() mqi.RC { return 0 })
 	},
 	"stream": func(r *ruleRig) mqi.RC {
-		r.alterQueue("SOURCE", "STREAMQ", r.dest, "STRMQOS", "MUSTDUP")
+		r.alter(ClassQueue, "SOURCE", "STREAMQ", r.dest, "STRMQOS", "MUSTDUP")
 		return r.put1(destinationOD("SOURCE"), 0)
 	},
-}
-
-// alterQueue changes a definition without the checks of a command.
-func (r *ruleRig) alterQueue(name string, keysAndValues ...string) {
-	(&rig{t: r.t, m: r.m, st: r.st}).alter(ClassQueue, name, keysAndValues...)
 }
 
 func (r *ruleRig) outcome() string {
@@ -310,7 +305,7 @@ func (r *ruleRig) expires() string {
 // leastMaxMsgL returns the lowest MAXMSGL with which a queue takes the route's message.
 func (r *ruleRig) leastMaxMsgL(queue string) int {
 	return sort.Search(8192, func(n int) bool {
-		r.alterQueue(queue, "MAXMSGL", strconv.Itoa(n))
+		r.alter(ClassQueue, queue, "MAXMSGL", strconv.Itoa(n))
 		defer r.cmd("CLEAR QLOCAL(" + queue + ")")
 		return r.outcome() == "ok"
 	})
@@ -360,7 +355,7 @@ var ruleChecks = map[string]func(r *ruleRig) string{
 	},
 	"stream": func(r *ruleRig) string {
 		r.ok("DEFINE QLOCAL(STREAM)")
-		return r.local("STREAMQ(STREAM)").applied(r.dest, func(index.Entry) bool { return r.curDepth("STREAM") > 0 })
+		return r.local("STREAMQ(STREAM)").applied(r.dest, func(index.Entry) bool { return r.depth("STREAM") > 0 })
 	},
 	"staging": func(r *ruleRig) string {
 		r.ok("DEFINE QALIAS(" + r.dest + ") TARGET(" + delaymsg.Queue + ")")
@@ -389,8 +384,7 @@ func tableCells(t *testing.T, table string, rows, columns int, check func(t *tes
 func TestEveryRouteFollowsTheQueueRules(t *testing.T) {
 	tableCells(t, queueRules, len(queueRoutes), len(ruleChecks), func(t *testing.T, route, rule, want string) {
 		r := &ruleRig{route: queueRoutes[route], dest: "DEST", body: make([]byte, 100), forwarder: &forwarder{}}
-		r.psRig = &psRig{objRig: newObjRig(t, func(o *Options) { o.Distributor = r.forwarder })}
-		r.c = r.connect("app")
+		r.rig = newRig(t, started, with(func(o *Options) { o.Distributor = r.forwarder }))
 		if slices.Contains([]string{"forwarded", "predicted"}, route) {
 			r.dest = PublicationQueue
 			r.ok("DELETE QLOCAL(" + r.dest + ")")
@@ -424,7 +418,7 @@ func (s stampingRouter) Choose(RouteMessage) (Hop, mqi.RC) { return s.hop, 0 }
 
 func TestASubscriptionCannotForgeTheOriginOfAClusterCommand(t *testing.T) {
 	const queue = "SYSTEM.CLUSTER.COMMAND.QUEUE"
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(" + queue + ") REPLACE")
 	r.ok("DEFINE QALIAS(ALIAS) TARGET(" + queue + ")")
 	r.m.opt.Routers = []Router{stampingRouter{queue: queue}}

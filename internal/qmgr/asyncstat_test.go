@@ -108,7 +108,7 @@ func TestAsyncPutLostAlone(t *testing.T) {
 
 // Publications are messages too.
 func TestAsyncPublicationLost(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(T) TOPICSTR('t') PUB(DISABLED)")
 	h, err := r.c.Open(bg, topicOD("t"), mqi.MQOO_OUTPUT)
 	wantRC(t, err, 0)

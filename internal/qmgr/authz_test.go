@@ -19,7 +19,7 @@ import (
 
 // authRig is a queue manager with the user joe, of group staff, who may connect and nothing else.
 type authRig struct {
-	*objRig
+	*rig
 	log  *logBuffer
 	host *fakeHost
 	c    *Conn
@@ -78,10 +78,10 @@ var joe = auth.Identity{User: "joe", UID: 1002, Groups: []string{"staff"}}
 
 func newAuthRig(t *testing.T) *authRig {
 	r := &authRig{log: &logBuffer{}, host: &fakeHost{users: auth.NewUsers()}}
-	r.objRig = newObjRig(t, func(o *Options) {
+	r.rig = newRig(t, started, with(func(o *Options) {
 		l := zerolog.New(r.log)
 		o.Log, o.Security = &l, r.host
-	})
+	}))
 	r.ok("SET AUTHREC OBJTYPE(QMGR) GROUP('staff') AUTHADD(CONNECT)")
 	r.c = r.joes()
 	return r
@@ -114,7 +114,7 @@ func (r *authRig) refused(err error, want ...string) {
 	}
 }
 
-func (l *logBuffer) take0(t *testing.T, want []string) string {
+func (l *logBuffer) take0(t testing.TB, want []string) string {
 	t.Helper()
 	s := l.take()
 	for _, w := range want {

@@ -35,13 +35,13 @@ func benchPutGet(b *testing.B, r *rig, change ...func(*mqi.MD)) {
 
 func BenchmarkPutGetMemory(b *testing.B) { benchPutGet(b, newRig(b)) }
 
-func BenchmarkPutGetNonpersistent(b *testing.B) { benchPutGet(b, newBoltRig(b)) }
+func BenchmarkPutGetNonpersistent(b *testing.B) { benchPutGet(b, newRig(b, onDisk)) }
 
-func BenchmarkPutGetPersistent(b *testing.B) { benchPutGet(b, newBoltRig(b), persistent) }
+func BenchmarkPutGetPersistent(b *testing.B) { benchPutGet(b, newRig(b, onDisk), persistent) }
 
 // BenchmarkPutPersistentParallel shows what group commit brings: many connections share syncs.
 func BenchmarkPutPersistentParallel(b *testing.B) {
-	r := newBoltRig(b)
+	r := newRig(b, onDisk)
 	r.define("QLOCAL", "Q", "MAXDEPTH", "999999999")
 	body := make([]byte, 1024)
 	b.SetParallelism(32)

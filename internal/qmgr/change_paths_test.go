@@ -13,13 +13,13 @@ import (
 
 // changePath is one way to change definitions. prepare returns the call that makes the change.
 type changePath struct {
-	prepare        func(r *objRig, c *Conn) func() error
+	prepare        func(r *rig, c *Conn) func() error
 	logged, events int
 	full           mqi.RC // on a full disk; 0 if the change needs no disk
 }
 
-func commandPath(text string) func(*objRig, *Conn) func() error {
-	return func(r *objRig, _ *Conn) func() error {
+func commandPath(text string) func(*rig, *Conn) func() error {
+	return func(r *rig, _ *Conn) func() error {
 		return func() error {
 			if reply := r.cmd(text); reply.Failed() {
 				return mqi.E(text, "", mqi.RC(reply.RC))
@@ -29,24 +29,24 @@ func commandPath(text string) func(*objRig, *Conn) func() error {
 	}
 }
 
-func openPath(model string) func(*objRig, *Conn) func() error {
-	return func(_ *objRig, c *Conn) func() error {
+func openPath(model string) func(*rig, *Conn) func() error {
+	return func(_ *rig, c *Conn) func() error {
 		od := mqi.DefaultOD()
 		od.ObjectName = model
 		return func() error { _, err := c.Open(bg, &od, mqi.MQOO_INQUIRE); return err }
 	}
 }
 
-func subscribePath(name string, options int32) func(*objRig, *Conn) func() error {
-	return func(_ *objRig, c *Conn) func() error {
+func subscribePath(name string, options int32) func(*rig, *Conn) func() error {
+	return func(_ *rig, c *Conn) func() error {
 		sd := subSD("t", options|mqi.MQSO_MANAGED, named(name))
 		sd.SubUserData = "changed"
 		return func() error { _, _, err := c.Subscribe(bg, sd, 0); return err }
 	}
 }
 
-func setPath(queue string) func(*objRig, *Conn) func() error {
-	return func(r *objRig, c *Conn) func() error {
+func setPath(queue string) func(*rig, *Conn) func() error {
+	return func(r *rig, c *Conn) func() error {
 		h := r.openQ(c, queue, mqi.MQOO_SET)
 		return func() error { return c.Set(bg, h, []int32{mqi.MQIA_INHIBIT_PUT}, []int32{1}, nil) }
 	}
@@ -66,19 +66,19 @@ var changePaths = map[string]changePath{
 	"MQSUB, durable":    {subscribePath("NEW", mqi.MQSO_CREATE|mqi.MQSO_DURABLE), 2, 0, mqi.MQRC_RESOURCE_PROBLEM},
 	"MQSUB, nondurable": {subscribePath("NEW", mqi.MQSO_CREATE), 0, 0, 0},
 	"MQSUB, alteration": {subscribePath("S", mqi.MQSO_ALTER|mqi.MQSO_DURABLE), 1, 0, mqi.MQRC_RESOURCE_PROBLEM},
-	"MQCLOSE of a queue": {func(r *objRig, c *Conn) func() error {
+	"MQCLOSE of a queue": {func(r *rig, c *Conn) func() error {
 		h := r.openQ(c, "PERMANENT", mqi.MQOO_INQUIRE)
 		return func() error { return c.Close(bg, h, mqi.MQCO_DELETE) }
 	}, 1, 1, mqi.MQRC_STORAGE_MEDIUM_FULL},
-	"MQCLOSE of a subscription": {func(r *objRig, c *Conn) func() error {
+	"MQCLOSE of a subscription": {func(r *rig, c *Conn) func() error {
 		_, h, err := c.Subscribe(bg, subSD("t", mqi.MQSO_RESUME|mqi.MQSO_DURABLE|mqi.MQSO_MANAGED, named("S")), 0)
 		wantRC(r.t, err, 0)
 		return func() error { return c.Close(bg, h, mqi.MQCO_REMOVE_SUB) }
 	}, 1, 0, mqi.MQRC_STORAGE_MEDIUM_FULL},
-	"a new proxy": {func(r *objRig, _ *Conn) func() error {
+	"a new proxy": {func(r *rig, _ *Conn) func() error {
 		return func() error { return r.m.subs.AddProxies(bg, proxyPeer, proxyPatterns) }
 	}, 0, 0, mqi.MQRC_RESOURCE_PROBLEM},
-	"the end of a proxy": {func(r *objRig, _ *Conn) func() error {
+	"the end of a proxy": {func(r *rig, _ *Conn) func() error {
 		wantRC(r.t, r.m.subs.AddProxies(bg, proxyPeer, proxyPatterns), 0)
 		return func() error { return r.m.subs.RemoveProxies(bg, proxyPeer, proxyPatterns) }
 	}, 0, 0, mqi.MQRC_RESOURCE_PROBLEM},
@@ -102,7 +102,7 @@ func TestEveryWayToChangeDefinitions(t *testing.T) {
 			log := changelog.New(t.TempDir(), 1<<20, testTime.UTC, func(err error) { t.Error(err) })
 			t.Cleanup(func() { _ = log.Close() })
 			disk := &slowStore{Store: store.OpenMem()}
-			r := newObjRig(t, func(o *Options) { o.Store, o.Changes = disk, log })
+			r := newRig(t, started, with(func(o *Options) { o.Store, o.Changes = disk, log }))
 			for _, text := range []string{"DEFINE QLOCAL(Q)", "DEFINE QMODEL(PERMANENT) DEFTYPE(PERMDYN)", "DEFINE QMODEL(TEMPORARY)",
 				"DEFINE SUB(S) TOPICSTR('t') DESTCLAS(MANAGED)", "ALTER QMGR CONFIGEV(ENABLED)"} {
 				r.ok(text)

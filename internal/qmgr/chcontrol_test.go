@@ -9,7 +9,7 @@ import (
 
 // TestStoppedRemembered: a stopped channel is stopped after a restart, one that was started, set inactive or defined anew is not.
 func TestStoppedRemembered(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	for _, s := range []string{"A", "B", "C", "D", "E"} {
 		r.ok("DEFINE CHANNEL(" + s + ") CHLTYPE(SVRCONN)")
 		r.ok("STOP CHANNEL(" + s + ")")

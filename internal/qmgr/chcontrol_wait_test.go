@@ -23,7 +23,7 @@ func (s *slowClients) AwaitEnded(context.Context, string) {
 }
 
 func TestWaitingStopDoesNotHoldUpAForcedOne(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started, unconnected)
 	clients := &slowClients{}
 	r.m.conns.SetClientHost(clients)
 	r.ok("DEFINE CHANNEL(C) CHLTYPE(SVRCONN)")

@@ -44,7 +44,7 @@ func (f *fakeClients) run(channel, addr string, n uint32) {
 }
 
 // lines is the report without its echo and closing lines.
-func (r *objRig) lines(text string) string {
+func (r *rig) lines(text string) string {
 	out, _ := r.script(text + "\n")
 	var keep []string
 	for l := range strings.Lines(out) {
@@ -57,7 +57,7 @@ func (r *objRig) lines(text string) string {
 
 // TestChannelStatus: what DISPLAY CHSTATUS shows and chooses, and what STOP and START CHANNEL do to it.
 func TestChannelStatus(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started, unconnected)
 	f := &fakeClients{}
 	r.m.conns.SetClientHost(f)
 	r.ok("DEFINE CHANNEL(A.CH) CHLTYPE(SVRCONN)")

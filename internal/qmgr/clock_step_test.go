@@ -9,17 +9,15 @@ import (
 )
 
 // withClockStep runs a test with a step of an hour in each direction. setClock makes the step.
-func withClockStep(t *testing.T, test func(t *testing.T, r *psRig, step time.Duration, setClock func())) {
+func withClockStep(t *testing.T, test func(t *testing.T, r *rig, step time.Duration, setClock func())) {
 	clocktest.BothWays(t, func(t *testing.T, clk *clocktest.Stepped, step time.Duration) {
-		r := &psRig{objRig: newObjRig(t, func(o *Options) { o.Clock = clk })}
-		r.clk, r.c = clk.Fake, r.connect("app")
+		r := newRig(t, started, with(func(o *Options) { o.Clock = clk }))
+		r.clk, r.c = clk.Fake, r.connectAs("app")
 		test(t, r, step, func() { clk.Set(step) })
 	})
 }
 
-func (r *psRig) depthOf(queue string) int { return r.m.Lookup(ClassQueue, queue).Queue.depth() }
-
-func (r *psRig) putText(h Handle, text string, expiry int32) {
+func (r *rig) putText(h Handle, text string, expiry int32) {
 	r.t.Helper()
 	md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
 	md.Expiry = expiry
@@ -27,7 +25,7 @@ func (r *psRig) putText(h Handle, text string, expiry int32) {
 }
 
 func TestClockStepLeavesTriggerInterval(t *testing.T) {
-	withClockStep(t, func(t *testing.T, r *psRig, _ time.Duration, setClock func()) {
+	withClockStep(t, func(t *testing.T, r *rig, _ time.Duration, setClock func()) {
 		r.ok("ALTER QMGR TRIGINT(5000)")
 		r.ok("DEFINE QLOCAL(INIT)")
 		r.ok("DEFINE PROCESS(P) APPLICID('run')")
@@ -39,7 +37,7 @@ func TestClockStepLeavesTriggerInterval(t *testing.T) {
 		for i, pause := range []time.Duration{4 * time.Second, time.Second} {
 			r.clk.Advance(pause)
 			r.putText(h, "more", -1)
-			if n := r.depthOf("INIT"); n != i+1 {
+			if n := r.depth("INIT"); n != i+1 {
 				t.Errorf("%d trigger messages, want %d", n, i+1)
 			}
 		}
@@ -47,7 +45,7 @@ func TestClockStepLeavesTriggerInterval(t *testing.T) {
 }
 
 func TestClockStepLeavesMarkInterval(t *testing.T) {
-	withClockStep(t, func(t *testing.T, r *psRig, _ time.Duration, setClock func()) {
+	withClockStep(t, func(t *testing.T, r *rig, _ time.Duration, setClock func()) {
 		const unmarked = mqi.MQGMO_BROWSE_FIRST | mqi.MQGMO_UNMARKED_BROWSE_MSG
 		r.ok("DEFINE QLOCAL(Q)")
 		h := openFor(t, r.c, "Q", inOut|mqi.MQOO_CO_OP)
@@ -65,7 +63,7 @@ func TestClockStepLeavesMarkInterval(t *testing.T) {
 }
 
 func TestClockStepMovesStoredDeadlines(t *testing.T) {
-	withClockStep(t, func(t *testing.T, r *psRig, step time.Duration, setClock func()) {
+	withClockStep(t, func(t *testing.T, r *rig, step time.Duration, setClock func()) {
 		r.ok("DEFINE QLOCAL(EXPIRING)")
 		r.ok("DEFINE QLOCAL(DELAYED)")
 		r.ok("DEFINE SUB(S) TOPICSTR('T') DESTCLAS(MANAGED) EXPIRY(18000)") // each deadline is in half an hour
@@ -85,7 +83,7 @@ func TestClockStepMovesStoredDeadlines(t *testing.T) {
 			r.clk.Advance(89 * time.Minute)
 			r.settle()
 			r.eventually("the delivery sleeps", r.moverSleeps)
-			if r.depthOf("EXPIRING") != 1 || r.depthOf("DELAYED") != 0 || r.cmd("DISPLAY SUB(S)").Failed() {
+			if r.depth("EXPIRING") != 1 || r.depth("DELAYED") != 0 || r.cmd("DISPLAY SUB(S)").Failed() {
 				t.Fatal("a deadline has passed before its time of day")
 			}
 			pass(time.Minute)
@@ -95,8 +93,8 @@ func TestClockStepMovesStoredDeadlines(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 			pass(time.Minute)
 		}
-		r.eventually("the message expires", func() bool { return r.depthOf("EXPIRING") == 0 })
-		r.eventually("the message is delivered", func() bool { return r.depthOf("DELAYED") == 1 })
+		r.eventually("the message expires", func() bool { return r.depth("EXPIRING") == 0 })
+		r.eventually("the message is delivered", func() bool { return r.depth("DELAYED") == 1 })
 		r.eventually("the subscription ends", func() bool { return r.cmd("DISPLAY SUB(S)").Failed() })
 	})
 }

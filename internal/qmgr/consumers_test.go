@@ -12,7 +12,7 @@ import (
 
 // ASTATE of connection and handle, as the consumers come, start, stop and go.
 func TestConsumers(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started, unconnected)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QALIAS(A) TARGET(Q)")
 	c := r.connect()

@@ -63,7 +63,7 @@ ALLAVAIL/session/YES    discard discard  discard  discard  discard  dropped
 
 // copyRig has one subscription of some kind.
 type copyRig struct {
-	*psRig
+	*rig
 	kind       string
 	persistent bool
 	queue      string
@@ -79,7 +79,7 @@ func (r *copyRig) persistence(md *mqi.MD) {
 }
 
 // session connects as an MQTT client does, and creates its queue.
-func (r *psRig) session() (*TopicClient, string, Handle) {
+func (r *rig) session() (*TopicClient, string, Handle) {
 	r.t.Helper()
 	c, err := r.m.subs.ConnectTopicClient(bg, admin, ConnectOptions{ApplName: "device"})
 	wantRC(r.t, err, 0)
@@ -132,13 +132,13 @@ var copyOccasions = map[string]func(r *copyRig) error{
 		return err
 	},
 	"late": func(r *copyRig) error {
-		publisher := r.connect("publisher")
+		publisher := r.connectAs("publisher")
 		wantRC(r.t, tryPub(publisher, "t", "x", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, r.persistence), 0)
 		r.subscribe("t", 0)
 		return publisher.Commit(bg)
 	},
 	"prepared": func(r *copyRig) error { // a late copy that cannot fail the commit
-		publisher := r.connect("publisher")
+		publisher := r.connectAs("publisher")
 		wantXA(r.t, publisher.XAOpen(bg, ""), XAOK)
 		wantXA(r.t, publisher.XAStart(bg, xid("1"), TMNoFlags), XAOK)
 		wantRC(r.t, tryPub(publisher, "t", "x", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, r.persistence), 0)
@@ -175,7 +175,7 @@ var copyOccasions = map[string]func(r *copyRig) error{
 // fate says what has become of the one copy.
 func (r *copyRig) fate(err error) string {
 	ledger := r.m.Discards()
-	dead, counted := r.curDepth(cmp.Or(r.m.deadLetters.deadQ(), LastResortQueue)), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
+	dead, counted := r.depth(cmp.Or(r.m.deadLetters.deadQ(), LastResortQueue)), r.field("DISPLAY SBSTATUS(S) NUMMSGS", "NUMMSGS")
 	discards := ledger.Count(discard.SubscriberUnavailable)
 	if r.kind == "session" {
 		discards = ledger.Count(discard.SessionFull)
@@ -212,7 +212,7 @@ func checkRefusedCopies(t *testing.T, table, deadQ string) {
 				if want == "qos" {
 					want = map[bool]string{true: "dead", false: "discard"}[persistent]
 				}
-				r := &copyRig{psRig: newPSRig(t), kind: kind, persistent: persistent, obstruct: obstruct}
+				r := &copyRig{rig: newRig(t, started), kind: kind, persistent: persistent, obstruct: obstruct}
 				r.ok("DEFINE QLOCAL(DLQ)")
 				r.ok("ALTER QMGR DEADQ('" + deadQ + "')")
 				r.ok(fmt.Sprintf("ALTER TOPIC(SYSTEM.BASE.TOPIC) PMSGDLV(%s) NPMSGDLV(%[1]s) USEDLQ(%s)", rule, useDLQ))
@@ -225,7 +225,7 @@ func checkRefusedCopies(t *testing.T, table, deadQ string) {
 }
 
 // receive delivers a message that carries a publication, as the distributor does.
-func (r *psRig) receive(p *publication) {
+func (r *rig) receiveRemote(p *publication) {
 	r.t.Helper()
 	_, data := p.messageFor(pubsub.Forward{})
 	remote, err := DecodePublication(data)
@@ -235,21 +235,21 @@ func (r *psRig) receive(p *publication) {
 	wantRC(r.t, r.c.Commit(bg), 0)
 }
 
-func (r *psRig) remotePublication(topic, text string) *publication {
+func (r *rig) remotePublication(topic, text string) *publication {
 	head := r.m.distributorHead()
 	head.MD.MsgSeqNumber = 1
 	return newPublication(r.m, topic, head, []byte(text))
 }
 
 func TestARetainedPublicationOutOfScopeIsNotCounted(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	p := r.remotePublication("t", "x")
 	p.opts = mqi.MQPMO_RETAIN
-	r.receive(p)
+	r.receiveRemote(p)
 	for scope, want := range map[string]string{"QMGR": "0", "ALL": "1"} {
 		r.ok("DEFINE QLOCAL(" + scope + ")")
 		r.ok(fmt.Sprintf("DEFINE SUB(%s) TOPICSTR('t') DEST(%[1]s) SUBSCOPE(%[1]s)", scope))
-		depth, counted := fmt.Sprint(r.curDepth(scope)), r.field("DISPLAY SBSTATUS("+scope+") NUMMSGS", "NUMMSGS")
+		depth, counted := fmt.Sprint(r.depth(scope)), r.field("DISPLAY SBSTATUS("+scope+") NUMMSGS", "NUMMSGS")
 		if depth != want || counted != want {
 			t.Errorf("SUBSCOPE(%s): depth %s and NUMMSGS %s, want %s", scope, depth, counted, want)
 		}

@@ -13,7 +13,7 @@ import (
 // A queue whose counters nobody resets counts beyond what a PCF number holds: the highest stays there then, in RESET QSTATS as in
 // events.
 func TestCountersBeyondPCF(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	c := r.connect()
 	h := r.openQ(c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
@@ -36,7 +36,7 @@ func TestCountersBeyondPCF(t *testing.T) {
 	}
 	for _, ask := range []func() (enq, deq int){reset, event} {
 		q.under(func() { q.watch.enq, q.watch.deq = math.MaxInt32, math.MaxInt32 })
-		r.put(c, h, 0)
+		r.put(c, h, "hello", 0)
 		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
 		_, _, err := c.Get(bg, h, &md, &gmo, 100)
 		wantRC(t, err, 0)

@@ -39,7 +39,7 @@ func spoil(t *testing.T, dir, text string) {
 // A message whose place on disk is damaged is served to nobody and said once; what is behind it is served; it counts and
 // can be cleared.
 func TestDamagedMessageIsPassedOver(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "A", "DEFPSIST", "YES")
 	h := r.openQ(r.c, "A", mqi.MQOO_OUTPUT)
 	for _, text := range []string{"the first message", "the second message", "the third message"} {
@@ -86,7 +86,7 @@ func TestDamagedMessageIsPassedOver(t *testing.T) {
 func TestServersPassADamagedMessageWithinTheCall(t *testing.T) {
 	testtier.Long(t)
 	for _, o := range []ConnectOptions{{Internal: true}, {SkipDamaged: true}} {
-		r := newBoltRig(t)
+		r := newRig(t, onDisk)
 		r.define("QLOCAL", "A", "DEFPSIST", "YES")
 		h := r.openQ(r.c, "A", mqi.MQOO_OUTPUT)
 		for _, text := range []string{"the first message", "the second message", "the third message"} {

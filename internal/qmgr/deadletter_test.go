@@ -31,7 +31,7 @@ var stakes = map[string]mover.Stake{"CanWait": mover.CanWait, "Expendable": move
 	"ForSession": mover.ForSession, "BlocksQueue": mover.BlocksQueue}
 
 // dispose disposes of one message, and says where it is then.
-func (r *psRig) dispose(stake mover.Stake, persistent bool, length int) string {
+func (r *rig) dispose(stake mover.Stake, persistent bool, length int) string {
 	r.t.Helper()
 	msg := mover.Undelivered{MD: mqi.DefaultMD(), Data: make([]byte, length), To: mover.Destination{Queue: "Q"}, Reason: mqi.MQRC_Q_FULL,
 		Policy: mover.Policy{Stake: stake, Drop: &discard.Event{Reason: discard.SystemQueue, Object: "Q"}}}
@@ -39,10 +39,10 @@ func (r *psRig) dispose(stake mover.Stake, persistent bool, length int) string {
 	if persistent {
 		msg.MD.Persistence = mqi.MQPER_PERSISTENT
 	}
-	dead, last, lost := r.curDepth("DLQ"), r.curDepth(LastResortQueue), r.m.Discards().Count(discard.SystemQueue)
+	dead, last, lost := r.depth("DLQ"), r.depth(LastResortQueue), r.m.Discards().Count(discard.SystemQueue)
 	outcome, err := r.c.Dispose(msg)
 	wantRC(r.t, r.c.Commit(bg), 0)
-	state := fmt.Sprint(r.curDepth("DLQ")-dead, r.curDepth(LastResortQueue)-last, r.m.Discards().Count(discard.SystemQueue)-lost)
+	state := fmt.Sprint(r.depth("DLQ")-dead, r.depth(LastResortQueue)-last, r.m.Discards().Count(discard.SystemQueue)-lost)
 	switch {
 	case state == "0 0 0" && err != nil:
 		return "waits"
@@ -64,7 +64,7 @@ func TestDispose(t *testing.T) {
 		"neither": {"ALTER QLOCAL(" + LastResortQueue + ") PUT(DISABLED)"},
 	}
 	tableCells(t, disposals, 2*len(stakes), len(states), func(t *testing.T, row, state, want string) {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("DEFINE QLOCAL(DLQ)")
 		for _, command := range states[state] {
 			r.ok(command)
@@ -87,8 +87,7 @@ func (s *smallDisk) Stats() store.Stats { return store.Stats{SpaceForPuts: s.fre
 func TestEachKindOfMessageKeepsItsShareOfTheLastResort(t *testing.T) {
 	const capacity, length = 32 << 20, 64 << 10
 	disk := &smallDisk{free: capacity}
-	r := &psRig{objRig: newObjRig(t, func(o *Options) { disk.Store, o.Store = o.Store, disk })}
-	r.c = r.connect("app")
+	r := newRig(t, started, with(func(o *Options) { disk.Store, o.Store = o.Store, disk }))
 	r.ok("DEFINE QLOCAL(DLQ)")
 	flood := func(stake mover.Stake, persistent bool) (kept int) {
 		for kept < 200 && r.dispose(stake, persistent, length) == "last" {
@@ -130,7 +129,7 @@ func TestTheLastResortTakesLittleOfASmallMemory(t *testing.T) {
 }
 
 func TestTheLastResortTakesAMessageOfAnyLength(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(DLQ)")
 	if got := r.dispose(mover.CannotWait, false, 4<<20); got != "last" { // the default MAXMSGL, before the dead-letter header
 		t.Error(got)
@@ -139,14 +138,14 @@ func TestTheLastResortTakesAMessageOfAnyLength(t *testing.T) {
 
 func TestAnUndeliverableReportIsKeptUnlessItOnlyInforms(t *testing.T) {
 	for persistence, want := range map[int32]int{mqi.MQPER_PERSISTENT: 1, mqi.MQPER_NOT_PERSISTENT: 0} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("DEFINE QLOCAL(Q)")
 		r.ok("DEFINE QLOCAL(RECEIPTS) MAXDEPTH(0)")
 		_, err := tryPut(r.c, openFor(t, r.c, "Q", mqi.MQOO_OUTPUT), "x", 0, func(md *mqi.MD) {
 			md.Persistence, md.Report, md.ReplyToQ = persistence, mqi.MQRO_COA, "RECEIPTS"
 		})
 		wantRC(t, err, 0)
-		if kept, lost := r.curDepth(LastResortQueue), int(r.m.Discards().Count(discard.Generated)); kept != want || lost != 1-want {
+		if kept, lost := r.depth(LastResortQueue), int(r.m.Discards().Count(discard.Generated)); kept != want || lost != 1-want {
 			t.Errorf("persistence %d: %d kept and %d discarded", persistence, kept, lost)
 		}
 	}

@@ -20,7 +20,7 @@ func heapInUse() int64 {
 func BenchmarkDeepNonpersistent(b *testing.B) {
 	const n = 1_000_000
 	for range b.N {
-		r := newBoltRig(b)
+		r := newRig(b, onDisk)
 		r.define("QLOCAL", "Q", "MAXDEPTH", "999999999")
 		h := r.openQ(r.c, "Q", inOut)
 		before, t0 := heapInUse(), time.Now()

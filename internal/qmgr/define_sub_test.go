@@ -11,7 +11,7 @@ import (
 // What stops MQSUB from making a durable subscription stops DEFINE SUB; the message names the switch. What is there already
 // may be altered, replaced, and is there after a restart.
 func TestDefineSubObeysTheSwitches(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE TOPIC(STOP) TOPICSTR('stop')")
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(THERE) TOPICSTR('stop/there') DEST(Q)")
@@ -57,7 +57,7 @@ func TestDefineSubObeysTheSwitches(t *testing.T) {
 
 // A script sees the switches that it turned itself, though its commands are under way together.
 func TestDefineSubSeesSwitchesOfItsScript(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	out, _ := r.script("DEFINE QLOCAL(Q)\nDEFINE TOPIC(T) TOPICSTR('a/b') DURSUB(NO)\nDEFINE SUB(S) TOPICSTR('a/b/c') DEST(Q)\n" +
 		"ALTER TOPIC(T) DURSUB(YES)\nDEFINE SUB(S2) TOPICSTR('a/b/c') DEST(Q)\n")
 	if n := strings.Count(out, "DURSUB(NO) (reason 2436"); n != 1 {
@@ -68,7 +68,7 @@ func TestDefineSubSeesSwitchesOfItsScript(t *testing.T) {
 
 // qmgrd top counts what stands for messages on the two queues as DISPLAY does.
 func TestActivityShowsWhatIsKept(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.pub("kept", "x", mqi.MQPMO_RETAIN)
 	for _, q := range r.m.Activity().Queues {
 		if q.Name == RetainedQueue && q.Depth != 1 || q.Name == DurableStore && q.Depth != 1 {
@@ -79,7 +79,7 @@ func TestActivityShowsWhatIsKept(t *testing.T) {
 
 // An export makes its subscriptions before it turns the switches that would keep them from being made.
 func TestExportTurnsSwitchesBehindSubs(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	for _, c := range []string{"DEFINE QLOCAL(Q)", "DEFINE TOPIC(STOP) TOPICSTR('stop')", "DEFINE TOPIC(ADMIN) TOPICSTR('admin') DESCR('d')",
 		"DEFINE SUB(S) TOPICSTR('stop/x') DEST(Q)", "DEFINE SUB(M) TOPICSTR('#') DESTCLAS(MANAGED)",
 		"ALTER TOPIC(STOP) SUB(DISABLED) MCAST(ONLY)", "ALTER TOPIC(SYSTEM.DEFAULT.TOPIC) SUB(DISABLED)", "DEFINE TOPIC(AS.TEMPLATE) TOPICSTR('stop/x')",
@@ -89,7 +89,7 @@ func TestExportTurnsSwitchesBehindSubs(t *testing.T) {
 	}
 	for _, o := range []ExportOptions{{}, {All: true}, {Format: "1line"}} {
 		first := r.export(o)
-		fresh := newObjRig(t)
+		fresh := newRig(t, started)
 		if out, res := fresh.script(first); res.Failed+res.SyntaxErrors > 0 {
 			t.Fatalf("%+v: %+v\n%s", o, res, out)
 		}
@@ -104,7 +104,7 @@ func TestExportTurnsSwitchesBehindSubs(t *testing.T) {
 
 // A subscription stays on its topic when its topic object goes or becomes another: it can be altered, and an export means the same topic.
 func TestSubOutlivesItsTopicObject(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	for _, c := range []string{"DEFINE QLOCAL(Q)", "DEFINE TOPIC(T) TOPICSTR('a/b')", "DEFINE TOPIC(STAYS) TOPICSTR('s')",
 		"DEFINE SUB(S) TOPICOBJ(T) TOPICSTR('#') DEST(Q)", "DEFINE SUB(KEPT) TOPICOBJ(STAYS) DEST(Q)", "DELETE TOPIC(T)"} {
 		r.ok(c)
@@ -113,11 +113,11 @@ func TestSubOutlivesItsTopicObject(t *testing.T) {
 		r.ok("ALTER SUB(S) USERDATA('x')")
 		r.ok("DEFINE SUB(S) TOPICOBJ(T) TOPICSTR('#') DEST(Q) REPLACE")
 		r.refuse("AMQ8208E", "DEFINE SUB(S) TOPICOBJ(STAYS) TOPICSTR('#') DEST(Q) REPLACE")
-		fresh := newObjRig(t)
+		fresh := newRig(t, started)
 		if out, res := fresh.script(r.export(ExportOptions{})); res.Failed+res.SyntaxErrors > 0 {
 			t.Fatal(out)
 		}
-		for m, obj := range map[*objRig]string{r: "T", fresh: " "} {
+		for m, obj := range map[*rig]string{r: "T", fresh: " "} {
 			m.want("DISPLAY SUB(S) TOPICOBJ TOPICSTR WHERE(TOPICSTR EQ 'a/b/#')", idOfSub(m, "S")+" SUB(S) TOPICSTR(a/b/#) TOPICOBJ("+obj+")")
 			m.want("DISPLAY SUB(KEPT) TOPICOBJ", idOfSub(m, "KEPT")+" SUB(KEPT) TOPICOBJ(STAYS)")
 		}
@@ -125,6 +125,6 @@ func TestSubOutlivesItsTopicObject(t *testing.T) {
 	}
 }
 
-func idOfSub(r *objRig, name string) string {
+func idOfSub(r *rig, name string) string {
 	return strings.Fields(r.show("DISPLAY SUB(" + name + ") SUBID")[0])[0]
 }

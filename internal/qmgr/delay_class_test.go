@@ -9,7 +9,7 @@ import (
 )
 
 func TestDelayedMessageHasTheNPMCLASSOfItsDestination(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	for _, class := range []string{"HIGH", "NORMAL"} {
 		r.ok("DEFINE QLOCAL(" + class + ") NPMCLASS(" + class + ")")
 		r.ok("DEFINE QLOCAL(X." + class + ") USAGE(XMITQ) NPMCLASS(" + class + ")")

@@ -36,7 +36,7 @@ func tryDelayed(c *Conn, h Handle, ms int, text string, opts int32, change ...fu
 }
 
 // arrives waits until a message is on a queue, and returns the text behind its MQRFH2.
-func (r *psRig) arrives(c *Conn, h Handle) (string, mqi.MD) {
+func (r *rig) arrives(c *Conn, h Handle) (string, mqi.MD) {
 	r.t.Helper()
 	for range 6000 {
 		s, md, err := tryGet(c, h, 0)
@@ -57,10 +57,10 @@ func (r *psRig) arrives(c *Conn, h Handle) (string, mqi.MD) {
 	return "", mqi.MD{}
 }
 
-func (r *psRig) staged() int { return r.m.Lookup(ClassQueue, delaymsg.Queue).Queue.depth() }
+func (r *rig) staged() int { return r.m.Lookup(ClassQueue, delaymsg.Queue).Queue.depth() }
 
 // advance moves the clock in steps, so that the loop sees each of its timers, and waits until it sleeps.
-func (r *psRig) advance(d time.Duration) {
+func (r *rig) advance(d time.Duration) {
 	r.t.Helper()
 	for ; d > 0; d -= 500 * time.Millisecond {
 		eventually(r.t, "the loop sleeps until the next message is due", r.moverSleeps)
@@ -70,7 +70,7 @@ func (r *psRig) advance(d time.Duration) {
 }
 
 // moverSleeps: nothing that is staged is in the loop's hands, and its timer is that of the first.
-func (r *psRig) moverSleeps() bool {
+func (r *rig) moverSleeps() bool {
 	staged := 0
 	if o := r.m.Lookup(ClassQueue, delaymsg.Queue); o != nil {
 		staged = o.Queue.depth()
@@ -95,7 +95,7 @@ func (r *psRig) moverSleeps() bool {
 // A delayed message is on the staging queue until it is due, then where it was put, with its own descriptor; the order is that of
 // the due times.
 func TestDelay(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QALIAS(A) TARGET(Q)")
 	h := openFor(t, r.c, "Q", inOut)
@@ -139,7 +139,7 @@ func TestDelay(t *testing.T) {
 
 // What a delayed put refuses.
 func TestDelayRefused(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	h := openFor(t, r.c, "Q", inOut)
 	_, err := tryDelayed(r.c, h, 2000, "x", 0, func(md *mqi.MD) { md.Expiry = 10 })
@@ -172,7 +172,7 @@ func TestDelayRefused(t *testing.T) {
 
 // A unit of work that ends late delays on; one that is backed out delivers nothing.
 func TestDelaySyncpoint(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	h := openFor(t, r.c, "Q", inOut)
 	_, err := tryDelayed(r.c, h, 1000, "undone", mqi.MQPMO_SYNCPOINT)
@@ -194,7 +194,7 @@ func TestDelaySyncpoint(t *testing.T) {
 // Persistent ones survive; what was due while the queue manager was down comes at once.
 func TestDelayRestart(t *testing.T) {
 	for _, mode := range [...]store.StopMode{store.Preempt, store.Immediate} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		r.ok("DEFINE QLOCAL(Q)")
 		h := openFor(t, r.c, "Q", inOut)
 		for i, ms := range [...]int{5000, 60_000} {
@@ -222,7 +222,7 @@ func TestDelayRestart(t *testing.T) {
 
 // A destination that takes no messages: the dead-letter queue has them, or without one they are tried again.
 func TestDelayFull(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(1)")
 	r.ok("DEFINE QLOCAL(DLQ)")
 	h := openFor(t, r.c, "Q", inOut)
@@ -240,7 +240,7 @@ func TestDelayFull(t *testing.T) {
 	r.ok("ALTER QMGR DEADQ(DLQ)")
 	eventually(t, "a dead letter and an empty staging queue", func() bool { // the depth omits a message that is being moved
 		r.advance(time.Second)
-		return r.staged() == 0 && r.depthOf("DLQ") == 1
+		return r.staged() == 0 && r.depth("DLQ") == 1
 	})
 	d := openFor(t, r.c, "DLQ", inOut)
 	s, md := r.arrives(r.c, d) // first, because a get from Q would make room for it
@@ -258,7 +258,7 @@ func TestDelayFull(t *testing.T) {
 
 // A delayed publication goes to those who subscribe when it is due, and is retained then.
 func TestDelayPublication(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q1, _ := r.managed(r.c, "t/a", 0)
 	h := r.openTopic(r.c, "t/a")
 	_, err := tryDelayed(r.c, h, 5000, "news", mqi.MQPMO_RETAIN)
@@ -279,7 +279,7 @@ func TestDelayPublication(t *testing.T) {
 // MAXUMSGS bounds applications' units of work, not the one in which the queue manager moves what is due; and what it could not
 // move has not been backed out by anybody.
 func TestDelayBesideMAXUMSGS(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("ALTER QMGR MAXUMSGS(1)")
 	h := openFor(t, r.c, "Q", inOut)
@@ -305,7 +305,7 @@ func TestDelayBesideMAXUMSGS(t *testing.T) {
 
 // The staging queue's MAXMSGL holds.
 func TestDelayTooLong(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("ALTER QLOCAL(" + delaymsg.Queue + ") MAXMSGL(10)")
 	_, err := tryDelayed(r.c, openFor(t, r.c, "Q", inOut), 1000, "x", 0)
@@ -317,7 +317,7 @@ func TestDelayTooLong(t *testing.T) {
 
 // A delayed message that somebody who browses has locked when it is due is delivered when the lock is gone.
 func TestDelayLocked(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	h := openFor(t, r.c, "Q", inOut)
 	_, err := tryDelayed(r.c, h, 1000, "x", 0)
@@ -338,7 +338,7 @@ func TestDelayLocked(t *testing.T) {
 }
 
 func TestDelayKeepsTheTransmissionQueue(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(CHOSEN) USAGE(XMITQ)")
 	r.ok("DEFINE QLOCAL(FAR) USAGE(XMITQ)")
 	r.ok("DEFINE QREMOTE(REMOTE) RNAME(Q) RQMNAME(FAR) XMITQ(CHOSEN)")
@@ -361,7 +361,7 @@ func TestDelayKeepsTheTransmissionQueue(t *testing.T) {
 }
 
 func TestDelayWaitsForATransmissionQueueWhileItDrains(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(X) USAGE(XMITQ) MAXDEPTH(1)")
 	r.ok("DEFINE QREMOTE(R) RNAME(Q) RQMNAME(X)")
 	r.ok("DEFINE QLOCAL(DLQ)")

@@ -23,7 +23,7 @@ func TestSmallBufferDoesNotReorderForOthers(t *testing.T) {
 
 // JMS listeners get with SYNCPOINT_IF_PERSISTENT and implement recover() as a backout.
 func TestNondurableSubscriberCanBackOutAPersistentPublication(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	h, _ := r.managed(r.c, "news", 0)
 	r.pub("news", "hello", 0, persistent)
 	for backouts := range int32(2) {

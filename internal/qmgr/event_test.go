@@ -15,12 +15,12 @@ import (
 
 // evRig is a whole queue manager with its SYSTEM objects, driven by commands and verbs.
 type evRig struct {
-	*objRig
+	*rig
 	c *Conn
 }
 
 func newEvRig(t *testing.T, attrs string) *evRig {
-	r := &evRig{objRig: newObjRig(t)}
+	r := &evRig{rig: newRig(t, started, unconnected)}
 	c, err := r.m.Connect(bg, auth.Identity{User: "app", Admin: true}, ConnectOptions{ApplName: "prog", ApplType: mqi.MQAT_UNIX,
 		Channel: "APP.SVRCONN", ConnName: "127.0.0.1"})
 	if err != nil {
@@ -302,7 +302,7 @@ func TestStartStopEvents(t *testing.T) {
 		store.Quiesce:   "2223 2015=QM1 1020=6",
 		store.Immediate: "2223 2015=QM1 1020=5",
 	} {
-		r := &evRig{objRig: newObjRig(t)}
+		r := &evRig{rig: newRig(t, started)}
 		m := r.m
 		if d := m.Lookup(ClassQueue, mqi.QMgrEventQueue).Queue.depth(); d != 1 {
 			t.Errorf("%d events after the start", d)

@@ -13,7 +13,7 @@ import (
 // number of entries, and remembers the next time of expiry, that of messages put meanwhile too.
 func TestExpiryScan(t *testing.T) {
 	const live, over = 3 * index.ScanBatch, 10 * index.ExpireBatch
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(999999)")
 	h := openFor(t, r.c, "Q", inOut)
 	put := func(prio, expiry int32) {
@@ -93,7 +93,7 @@ func TestDiscardingEnds(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newPSRig(t)
+			r := newRig(t, started)
 			r.ok("DEFINE QLOCAL(Q) MAXDEPTH(999999)")
 			h := openFor(t, r.c, "Q", inOut)
 			for range 3 * index.ExpireBatch {

@@ -16,8 +16,8 @@ import (
 )
 
 // faultVerbs are what a client does in one go, by name. Their objects are shared by all clients.
-var faultVerbs = map[string]func(r *psRig, c *Conn){
-	"put and get": func(r *psRig, c *Conn) {
+var faultVerbs = map[string]func(r *rig, c *Conn){
+	"put and get": func(r *rig, c *Conn) {
 		h, err := c.Open(bg, queueOD("Q"), inOut)
 		wantRC(r.t, err, 0)
 		for _, persistence := range []int32{mqi.MQPER_NOT_PERSISTENT, mqi.MQPER_PERSISTENT} {
@@ -35,7 +35,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 		}
 		wantRC(r.t, c.Close(bg, h, 0), 0)
 	},
-	"triggers, reports and events": func(r *psRig, c *Conn) {
+	"triggers, reports and events": func(r *rig, c *Conn) {
 		for _, q := range []string{"FIRST", "EVERY"} {
 			h, err := c.Open(bg, queueOD(q), inOut)
 			wantRC(r.t, err, 0)
@@ -54,7 +54,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 			wantRC(r.t, c.Close(bg, h, 0), 0)
 		}
 	},
-	"publish and subscribe": func(r *psRig, c *Conn) {
+	"publish and subscribe": func(r *rig, c *Conn) {
 		for _, durable := range []int32{0, mqi.MQSO_DURABLE} {
 			sd := subSD("news/#", mqi.MQSO_CREATE|mqi.MQSO_MANAGED|durable)
 			if durable != 0 {
@@ -75,7 +75,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 		}
 		r.ok("CLEAR TOPICSTR('news/today') CLRTYPE(RETAINED)")
 	},
-	"dynamic queues": func(r *psRig, c *Conn) {
+	"dynamic queues": func(r *rig, c *Conn) {
 		for _, model := range []string{"TEMP", "PERM"} {
 			od := queueOD(model)
 			od.DynamicQName = "DYN.*"
@@ -86,7 +86,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 			wantRC(r.t, c.Close(bg, h, mqi.MQCO_DELETE_PURGE), 0)
 		}
 	},
-	"commands": func(r *psRig, c *Conn) {
+	"commands": func(r *rig, c *Conn) {
 		for _, text := range []string{
 			"DEFINE QLOCAL(NEW) REPLACE", "ALTER QLOCAL(NEW) DESCR('changed')", "DISPLAY QLOCAL(NEW) ALL", "DISPLAY QSTATUS(NEW) ALL",
 			"CLEAR QLOCAL(NEW)", "DEFINE TOPIC(NEW) TOPICSTR('new/topic') REPLACE", "DEFINE SUB(NEW) TOPICSTR('new/topic') DEST(Q) REPLACE",
@@ -100,7 +100,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 		_ = r.cmd("STOP CHANNEL(DEV)") // it may be so already
 		_ = r.cmd("START CHANNEL(DEV)")
 	},
-	"two phases": func(r *psRig, c *Conn) {
+	"two phases": func(r *rig, c *Conn) {
 		wantXA(r.t, c.XAOpen(bg, ""), XAOK)
 		h, err := c.Open(bg, queueOD("Q"), inOut)
 		wantRC(r.t, err, 0)
@@ -129,7 +129,7 @@ var faultVerbs = map[string]func(r *psRig, c *Conn){
 		wantRC(r.t, c.Close(bg, h, 0), 0)
 		wantXA(r.t, c.XAClose(bg), XAOK)
 	},
-	"disconnect": func(r *psRig, c *Conn) {
+	"disconnect": func(r *rig, c *Conn) {
 		h, err := c.Open(bg, queueOD("Q"), inOut)
 		wantRC(r.t, err, 0)
 		_, err = tryPut(c, h, "text", mqi.MQPMO_SYNCPOINT)
@@ -202,12 +202,12 @@ func TestPanicAnywhere(t *testing.T) {
 }
 
 type faultRig struct {
-	*psRig
+	*rig
 	init Handle
 }
 
 func newFaultRig(t *testing.T) *faultRig {
-	r := &faultRig{psRig: newPSRig(t)}
+	r := &faultRig{rig: newRig(t, started)}
 	for _, text := range []string{"DEFINE QLOCAL(Q)", "DEFINE QLOCAL(INIT)", "DEFINE QLOCAL(REPLY)", "DEFINE CHANNEL(DEV) CHLTYPE(SVRCONN)",
 		"DEFINE PROCESS(P)", "DEFINE QLOCAL(FIRST) TRIGGER TRIGTYPE(FIRST) INITQ(INIT) PROCESS(P)",
 		"DEFINE QLOCAL(EVERY) TRIGGER TRIGTYPE(EVERY) INITQ(INIT) PROCESS(P) QDEPTHLO(0) QDEPTHHI(1) QDPHIEV(ENABLED) MAXDEPTH(1000)",
@@ -221,9 +221,9 @@ func newFaultRig(t *testing.T) *faultRig {
 
 // strike lets the nth lock of a verb be a panic, and looks whether others go on. more says that there was one. half says that it was
 // in the middle of putting a change of objects in force.
-func (r *faultRig) strike(n int, verb func(*psRig, *Conn)) (more, half bool) {
-	c := r.connect("victim")
-	hit, at := struck(n, func() { verb(r.psRig, c) })
+func (r *faultRig) strike(n int, verb func(*rig, *Conn)) (more, half bool) {
+	c := r.connectAs("victim")
+	hit, at := struck(n, func() { verb(r.rig, c) })
 	in := func(what string, fn func()) {
 		done := make(chan struct{})
 		go func() { defer close(done); fn() }()
@@ -239,8 +239,8 @@ func (r *faultRig) strike(n int, verb func(*psRig, *Conn)) (more, half bool) {
 		verb = faultVerbs["put and get"]
 	}
 	in("another client", func() {
-		other := r.connect("other")
-		verb(r.psRig, other)
+		other := r.connectAs("other")
+		verb(r.rig, other)
 		other.Break()
 	})
 	if half {
@@ -254,7 +254,7 @@ func (r *faultRig) strike(n int, verb func(*psRig, *Conn)) (more, half bool) {
 }
 
 // drained gets everything, and looks that nothing is left.
-func (r *psRig) drained(init Handle) {
+func (r *rig) drained(init Handle) {
 	wantXA(r.t, r.c.XAOpen(bg, ""), XAOK)
 	list, _ := r.c.XARecover(bg, 100, TMStartRScan|TMEndRScan)
 	for _, x := range list {
@@ -265,7 +265,7 @@ func (r *psRig) drained(init Handle) {
 		h := r.openQ(r.c, name, mqi.MQOO_INPUT_SHARED)
 		r.all(r.c, h)
 		r.close(r.c, h, 0)
-		if n := r.curDepth(name); n != 0 {
+		if n := r.depth(name); n != 0 {
 			r.t.Errorf("%d messages of %s are out of reach", n, name)
 		}
 	}

@@ -25,9 +25,9 @@ func (x *reader) Take(by any, body []byte, total int, err error) {
 }
 
 // reads subscribes, and waits for room messages.
-func (r *psRig) reads(topic string, room int, seen *[]string) (*reader, *Conn) {
+func (r *rig) reads(topic string, room int, seen *[]string) (*reader, *Conn) {
 	r.t.Helper()
-	c := r.connect("reader")
+	c := r.connectAs("reader")
 	q, _ := r.managed(c, topic, 0)
 	x := &reader{taker: taker{h: q}, room: room, seen: seen}
 	x.w = c.NewWaiting(x)
@@ -40,7 +40,7 @@ func (r *psRig) reads(topic string, room int, seen *[]string) (*reader, *Conn) {
 }
 
 // gathers publishes as a door does that has more to come. The body is the door's, which uses it again afterwards.
-func (r *psRig) gathers(h Handle, change func(*mqi.PMO), texts ...string) [][]byte {
+func (r *rig) gathers(h Handle, change func(*mqi.PMO), texts ...string) [][]byte {
 	r.t.Helper()
 	var lent [][]byte
 	for _, s := range texts {
@@ -60,11 +60,11 @@ func (r *psRig) gathers(h Handle, change func(*mqi.PMO), texts ...string) [][]by
 // Nothing of what is gathered is lost or overtaken: not for who reads all at once, nor for who does so at first only, nor for who never
 // waits.
 func TestGather(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	var seen []string
 	all, _ := r.reads("t", 100, &seen)
 	some, c2 := r.reads("t", 2, &seen)
-	c3 := r.connect("late")
+	c3 := r.connectAs("late")
 	q3, _ := r.managed(c3, "t", 0)
 	h := r.openTopic(r.c, "t")
 	lent := r.gathers(h, nil, "a", "b", "c", "d")
@@ -95,10 +95,10 @@ func TestGather(t *testing.T) {
 
 // What is not taken along comes behind what was gathered before.
 func TestGatherKeepsOrder(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(S) TOPICSTR('#') DEST(Q)")
-	c := r.connect("other")
+	c := r.connectAs("other")
 	qc, err := c.Open(bg, &mqi.OD{Version: 1, ObjectType: mqi.MQOT_Q, ObjectName: "Q"}, mqi.MQOO_INPUT_SHARED)
 	wantRC(t, err, 0)
 	q, err := r.c.Open(bg, &mqi.OD{Version: 1, ObjectType: mqi.MQOT_Q, ObjectName: "Q"}, mqi.MQOO_OUTPUT)
@@ -128,8 +128,8 @@ func TestGatherKeepsOrder(t *testing.T) {
 
 // As many as are gathered at most go out by themselves.
 func TestGatherIsBounded(t *testing.T) {
-	r := newPSRig(t)
-	c := r.connect("other")
+	r := newRig(t, started)
+	c := r.connectAs("other")
 	q, _ := r.managed(c, "t", 0)
 	h := r.openTopic(r.c, "t")
 	var want []string
@@ -149,12 +149,12 @@ func TestGatherIsBounded(t *testing.T) {
 // With many subscribers the copies are what is bounded: twenty publications to a thousand go out together, a hundred do not.
 func TestGatheredCopiesAreBounded(t *testing.T) {
 	const subs = 1000
-	r := newPSRig(t)
+	r := newRig(t, started)
 	var c *Conn
 	var last Handle
 	for i := range subs {
 		if i%100 == 0 { // MAXHANDS
-			c = r.connect("other")
+			c = r.connectAs("other")
 		}
 		last, _ = r.managed(c, "t", 0)
 	}
@@ -188,9 +188,9 @@ func (x *shy) Own(by any) bool {
 
 // Who could not be handed the first of several is handed none of those behind it: they would overtake it.
 func TestGatheredDoNotOvertake(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	var seen []string
-	c := r.connect("reader")
+	c := r.connectAs("reader")
 	q, _ := r.managed(c, "t", 0)
 	x := &shy{&reader{taker: taker{h: q}, room: 10, seen: &seen}, 1}
 	x.w = c.NewWaiting(x)
@@ -213,8 +213,8 @@ func TestGatheredDoNotOvertake(t *testing.T) {
 
 // Copies that the store does not take are failures of their puts, as MQSTAT tells.
 func TestGatherFails(t *testing.T) {
-	r := newPSRig(t)
-	c := r.connect("other")
+	r := newRig(t, started)
+	c := r.connectAs("other")
 	r.managed(c, "t", 0)
 	h := r.openTopic(r.c, "t")
 	r.gathers(h, nil, "a", "b")
@@ -232,8 +232,8 @@ func TestGatherFails(t *testing.T) {
 
 // A connection that ends leaves nothing of it behind.
 func TestGatherOfBrokenConnection(t *testing.T) {
-	r := newPSRig(t)
-	c := r.connect("other")
+	r := newRig(t, started)
+	c := r.connectAs("other")
 	q, _ := r.managed(c, "t", 0)
 	h := r.openTopic(r.c, "t")
 	r.gathers(h, nil, "a")

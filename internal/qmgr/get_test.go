@@ -364,7 +364,7 @@ func TestReports(t *testing.T) {
 
 // A message that cannot be decoded damages its queue, and no other.
 func TestDamagedQueue(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	bad := r.define("QLOCAL", "BAD").Queue
 	r.define("QLOCAL", "GOOD")
 	r.put(r.c, r.openQ(r.c, "GOOD", inOut), "p", 0, persistent)

@@ -102,9 +102,9 @@ func getGroups(r *rig, rt *rapid.T, c *Conn, h Handle) (groups []string) {
 
 func TestGroupHistories(t *testing.T) { bothWays(t, testGroupHistories) }
 
-func testGroupHistories(t *testing.T) {
+func testGroupHistories(t *testing.T, tuning rigOption) {
 	rapid.Check(t, func(rt *rapid.T) {
-		r := startRig(t, "")
+		r := newRig(t, tuning)
 		defer func() { r.end(store.Immediate) }()
 		r.define("QLOCAL", "Q")
 		r.define("QALIAS", "A", "TARGET", "Q")

@@ -98,7 +98,7 @@ func TestHandOver(t *testing.T) {
 
 // A persistent one is in the store as put and got in one unit, before anybody is answered: a restart does not find it.
 func TestHandOverPersistent(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	x := r.takes("Q", 100, 0)
 	var ops []int
@@ -127,7 +127,7 @@ func TestHandOverPersistent(t *testing.T) {
 
 // The store refuses: who puts hears why, who gets waits on and has the next message.
 func TestHandOverRefused(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	x := r.takes("Q", 100, 0)
 	units := r.submits(store.ErrFull)

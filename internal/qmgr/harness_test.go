@@ -7,14 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // testTime is when the managers of these tests are created.
@@ -38,17 +34,6 @@ func (p *fakePorts) Stop(name string) error { delete(p.started, name); return ni
 // admin is who gives the commands of the tests.
 var admin = auth.Identity{User: "root", Admin: true}
 
-// objRig is a manager on a store that stays when the manager is opened again.
-type objRig struct {
-	t     *testing.T
-	m     *Manager
-	piped mqsc.Executor
-	st    store.Store
-	clk   *clock.Fake
-	ports *fakePorts
-	opt   Options
-}
-
 // decodeDef reads one stored definition.
 func decodeDef(b []byte) (*Def, uint32, error) { return (&objdef.Decoder{}).Def(b) }
 
@@ -61,42 +46,13 @@ func vals(d *Def) []string {
 	return out
 }
 
-func newObjRig(t *testing.T, change ...func(*Options)) *objRig {
-	t.Helper()
-	log := zerolog.Nop()
-	r := &objRig{t: t, st: store.OpenMem(), clk: clock.NewFake(testTime), ports: &fakePorts{}}
-	r.opt = Options{Name: "QM1", Components: AdminCommands, Dir: "/data/QM1", Store: r.st, Clock: r.clk, Log: &log, User: "root", Version: "test", Listeners: r.ports}
-	for _, f := range change {
-		f(&r.opt)
-	}
-	r.st = r.opt.Store
-	if err := Create(r.opt); err != nil {
-		t.Fatal(err)
-	}
-	r.open()
-	return r
-}
-
-func (r *objRig) open() {
-	r.t.Helper()
-	m, err := Open(tuned(r.opt))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	if err := m.Start(context.Background()); err != nil {
-		r.t.Fatal(err)
-	}
-	r.m, r.piped = m, NewScript(m, admin)
-	r.t.Cleanup(func() { m.cancel(); m.stopMessaging(); m.wg.Wait() })
-}
-
 // Submit makes the rig an executor of scripts.
-func (r *objRig) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+func (r *rig) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
 	return r.piped.Submit(ctx, c)
 }
 
 // script runs MQSC and returns the report.
-func (r *objRig) script(text string) (string, mqsc.Result) {
+func (r *rig) script(text string) (string, mqsc.Result) {
 	r.t.Helper()
 	var out bytes.Buffer
 	res, err := mqsc.Run(context.Background(), strings.NewReader(text), &out, r, mqsc.RunOptions{Echo: true, Summary: true, QMgr: "QM1"})
@@ -107,7 +63,7 @@ func (r *objRig) script(text string) (string, mqsc.Result) {
 }
 
 // cmd runs one command.
-func (r *objRig) cmd(text string) *attr.Reply {
+func (r *rig) cmd(text string) *attr.Reply {
 	r.t.Helper()
 	c, serr := mqsc.ParseCommand(text)
 	if serr != nil {
@@ -117,7 +73,7 @@ func (r *objRig) cmd(text string) *attr.Reply {
 }
 
 // ok runs one command that must succeed.
-func (r *objRig) ok(text string) *attr.Reply {
+func (r *rig) ok(text string) *attr.Reply {
 	r.t.Helper()
 	rep := r.cmd(text)
 	if rep.Failed() {
@@ -127,7 +83,7 @@ func (r *objRig) ok(text string) *attr.Reply {
 }
 
 // refuse runs one command that must fail with a message.
-func (r *objRig) refuse(id, text string) *attr.Reply {
+func (r *rig) refuse(id, text string) *attr.Reply {
 	r.t.Helper()
 	rep := r.cmd(text)
 	if !rep.Failed() || len(rep.Msgs) == 0 || rep.Msgs[0].ID != id {
@@ -140,7 +96,7 @@ func (r *objRig) refuse(id, text string) *attr.Reply {
 }
 
 // show runs a DISPLAY and returns its rows as KEY(value) texts.
-func (r *objRig) show(text string) []string {
+func (r *rig) show(text string) []string {
 	r.t.Helper()
 	rep := r.ok(text)
 	var out []string
@@ -155,7 +111,7 @@ func (r *objRig) show(text string) []string {
 }
 
 // want checks a DISPLAY row by row.
-func (r *objRig) want(text string, rows ...string) {
+func (r *rig) want(text string, rows ...string) {
 	r.t.Helper()
 	got := r.show(text)
 	if strings.Join(got, "\n") != strings.Join(rows, "\n") {
@@ -171,7 +127,7 @@ func replyText(r *attr.Reply) string {
 }
 
 // eventually waits for what a loop of the manager does after the clock moved.
-func eventually(t *testing.T, what string, f func() bool) {
+func eventually(t testing.TB, what string, f func() bool) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if f() {

@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sort"
 	"testing"
@@ -268,14 +267,14 @@ func (h *history) expect(c *Conn, hd Handle, opts int32, cor byte, want *modelMs
 	}
 }
 
-func runHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
-	r := startRig(t, dir)
+func runHistory(t *testing.T, rt *rapid.T, steps int, options ...rigOption) {
+	r := newRig(t, options...)
 	h := &history{rig: r, rt: rt, queues: []*modelQueue{{}, {fifo: true}, {high: true}}}
 	r.define("QLOCAL", "Q0")
 	r.define("QLOCAL", "Q1", "MSGDLVSQ", "FIFO")
 	r.define("QLOCAL", "Q2", "NPMCLASS", "HIGH")
 	h.reopen()
-	if dir == "" && rapid.Bool().Draw(rt, "deep") { // deep enough for the indexes
+	if r.dir == "" && rapid.Bool().Draw(rt, "deep") { // deep enough for the indexes
 		for i := 0; i < index.HashFrom+10; i++ {
 			h.n++
 			m := &modelMsg{text: fmt.Sprint(h.n), seq: h.n, cor: byte(i%3 + 1), prio: i % 10, putter: noConn, getter: noConn}
@@ -300,8 +299,8 @@ func runHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 
 func TestHistoryMemory(t *testing.T) { bothWays(t, testHistoryMemory) }
 
-func testHistoryMemory(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) { runHistory(t, rt, "", 300) })
+func testHistoryMemory(t *testing.T, tuning rigOption) {
+	rapid.Check(t, func(rt *rapid.T) { runHistory(t, rt, 300, tuning) })
 }
 
 func TestHistoryBolt(t *testing.T) {
@@ -309,13 +308,12 @@ func TestHistoryBolt(t *testing.T) {
 	bothWays(t, testHistoryBolt)
 }
 
-func testHistoryBolt(t *testing.T) {
+func testHistoryBolt(t *testing.T, tuning rigOption) {
 	n := 0
-	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
 		if n++; n > 30 {
 			return // each run syncs a few hundred times
 		}
-		runHistory(t, rt, filepath.Join(dir, fmt.Sprint(n)), 120)
+		runHistory(t, rt, 120, tuning, onDisk)
 	})
 }

@@ -47,7 +47,7 @@ var inquiredTypes = map[string]int32{"QMGR": mqi.MQOT_Q_MGR, "PROCESS": mqi.MQOT
 // Every selector that is documented for a kind of object is answered, and so is every attribute that MQSC shows of it: with the
 // value that MQSC shows.
 func TestInquireEverySelector(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	for _, s := range []string{"QLOCAL(L) DESCR('text') TRIGDATA('data') USAGE(XMITQ)", "QALIAS(A) TARGET(L)",
 		"QREMOTE(R) RNAME(FAR) RQMNAME(L)", "PROCESS(P) APPLICID('run')", "NAMELIST(N) NAMES(ONE,TWO)"} {
 		r.ok("DEFINE " + s)

@@ -77,7 +77,7 @@ func TestInquire(t *testing.T) {
 }
 
 func TestSet(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	r.define("QALIAS", "A", "TARGET", "Q")
 	q, a := r.openQ(r.c, "Q", inOut), r.openQ(r.c, "A", mqi.MQOO_SET|mqi.MQOO_OUTPUT)

@@ -34,9 +34,9 @@ func (r *rig) next(queue string) string {
 }
 
 func TestLentPersistentBodyIsNotKept(t *testing.T) {
-	for name, start := range map[string]func(testing.TB) *rig{"memory": newRig, "disk": newBoltRig} {
+	for name, options := range map[string][]rigOption{"memory": nil, "disk": {onDisk}} {
 		t.Run(name, func(t *testing.T) {
-			r := start(t)
+			r := newRig(t, options...)
 			r.define("QLOCAL", "Q")
 			r.define("QLOCAL", "REPLY")
 			r.define("QLOCAL", "COPY")
@@ -65,7 +65,7 @@ func TestLentPersistentBodyIsNotKept(t *testing.T) {
 
 // The reader of a socket repeats puts, and must not wait for the disk then.
 func TestLentPersistentHandoff(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	x, units := r.takes("Q", 100, 0), r.submits(nil)
 	want := r.lend(r.openQ(r.c, "Q", mqi.MQOO_OUTPUT), 100, mqi.MQPMO_ASYNC_RESPONSE|mqi.MQPMO_NEW_MSG_ID, nil)
@@ -75,7 +75,7 @@ func TestLentPersistentHandoff(t *testing.T) {
 }
 
 func TestGetRecyclesOnlyWhatNobodyKeeps(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	r.define("QLOCAL", "REPLY")
 	var given []byte

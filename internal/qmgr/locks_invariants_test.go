@@ -22,7 +22,7 @@ import (
 // No lock is held over a sync, nor over a wait for one. The instrument ends the test's process at the first one that is:
 // what there is to see is how many waits it has looked at.
 func TestNoLockOverSync(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("ALTER QMGR TREELIFE(1) MAXUMSGS(50)")
 	for i := range 4 {
 		r.ok(fmt.Sprintf("DEFINE QLOCAL(Q%d) BOTHRESH(2) BOQNAME(Q3) QDEPTHLO(1) QDEPTHHI(2) MAXDEPTH(1000) QDPHIEV(ENABLED)", i))
@@ -33,7 +33,7 @@ func TestNoLockOverSync(t *testing.T) {
 	before := invariants.Waits()
 	var wg sync.WaitGroup
 	for i := range 8 {
-		c := r.connect(fmt.Sprint("app", i))
+		c := r.connectAs(fmt.Sprint("app", i))
 		rnd := rand.New(rand.NewPCG(7, uint64(i)))
 		wg.Go(func() {
 			for n := range 150 {
@@ -71,7 +71,7 @@ func queueOD(name string) *mqi.OD {
 }
 
 // mixedStep is one random verb or command. Most may fail: what is looked for is not in their answers.
-func mixedStep(r *psRig, c *Conn, rnd *rand.Rand, i, n int) {
+func mixedStep(r *rig, c *Conn, rnd *rand.Rand, i, n int) {
 	q := fmt.Sprintf("Q%d", rnd.IntN(4))
 	opts := int32(mqi.MQPMO_NO_SYNCPOINT)
 	if rnd.IntN(2) == 0 {
@@ -122,7 +122,7 @@ func mixedStep(r *psRig, c *Conn, rnd *rand.Rand, i, n int) {
 
 // The test of the instrument: each lock of LOCKS.md is held over a wait, and it says so and where.
 func TestInstrumentSeesPlantedLocks(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE QLOCAL(Q)")
 	q := r.m.Lookup(ClassQueue, "Q").Queue
 	commit := func() {

@@ -42,7 +42,7 @@ func wantMemory(t *testing.T, when string, before, limit int) {
 }
 
 func TestMemoryOfSubscriptionsWithOneMessage(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	n, limit, before := memoryScale(50_000), memoryScale(400<<20), liveHeap()
 	const batch = 200
 	for first := 0; first < n; first += batch {
@@ -83,12 +83,12 @@ func useTemporaryQueue(t *testing.T, c *Conn) Handle {
 }
 
 func TestMemoryOfStatisticsOnTemporaryQueues(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR STATQ(ON) ACCTQ(ON)")
 	r.ok("ALTER QLOCAL(" + statistics.AccountingQueue + ") MAXDEPTH(5000)")
 	before := liveHeap()
 	for range memoryScale(5000) {
-		c := r.connect("app")
+		c := r.connectAs("app")
 		for range 4 {
 			useTemporaryQueue(t, c)
 			h, _ := r.managed(c, "t", 0)
@@ -106,7 +106,7 @@ func TestMemoryOfStatisticsOnTemporaryQueues(t *testing.T) {
 }
 
 func TestStatisticsKeepNoDeletedQueue(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR STATQ(ON) ACCTQ(ON)")
 	h := useTemporaryQueue(t, r.c)
 	q := r.c.handles[h].queue
@@ -129,7 +129,7 @@ func TestACopySetsNoTimer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other, err := m.Copy(newObjRig(t).m.Catalog().Definitions())
+	other, err := m.Copy(newRig(t, started).m.Catalog().Definitions())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -304,9 +304,9 @@ func (x *medley) drain(r *rig, name string) {
 // verb ends, no message is lost, none comes twice.
 func TestOptionsMixed(t *testing.T) { bothWays(t, testOptionsMixed) }
 
-func testOptionsMixed(t *testing.T) {
+func testOptionsMixed(t *testing.T, tuning rigOption) {
 	for round := range uint64(3) {
-		r := newRig(t)
+		r := newRig(t, tuning)
 		r.m.opt.Clock = clock.Real()
 		for _, name := range []string{"Q0", "Q1", "REPLY"} {
 			r.define("QLOCAL", name, "MAXDEPTH", "100000")

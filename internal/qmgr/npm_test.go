@@ -42,7 +42,7 @@ func TestNPMClass(t *testing.T) {
 		{store.Preempt, "p", "p"},
 	} {
 		t.Run(fmt.Sprint(tc.mode), func(t *testing.T) {
-			r := newBoltRig(t)
+			r := newRig(t, onDisk)
 			r.define("QLOCAL", "NORMAL")
 			r.define("QLOCAL", "HIGH", "NPMCLASS", "HIGH")
 			for _, q := range []string{"NORMAL", "HIGH"} {
@@ -68,7 +68,7 @@ func TestNPMClass(t *testing.T) {
 // The attribute in force at the end decides, not that at the time of the put.
 func TestNPMClassAtTheEnd(t *testing.T) {
 	for _, tc := range []struct{ before, after, want string }{{"NORMAL", "HIGH", "n"}, {"HIGH", "NORMAL", ""}} {
-		r := newBoltRig(t)
+		r := newRig(t, onDisk)
 		r.define("QLOCAL", "Q", "NPMCLASS", tc.before)
 		r.put(r.c, r.openQ(r.c, "Q", inOut), "n", 0)
 		r.alter(ClassQueue, "Q", "NPMCLASS", tc.after)
@@ -82,7 +82,7 @@ func TestNPMClassAtTheEnd(t *testing.T) {
 // Uncommitted nonpersistent puts are rolled back, uncommitted gets restored; order, identifiers, backout count and
 // expiry are as before.
 func TestNPMClassDetails(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q", "NPMCLASS", "HIGH")
 	h := r.openQ(r.c, "Q", inOut)
 	first := r.put(r.c, h, "first", 0)
@@ -95,8 +95,7 @@ func TestNPMClassDetails(t *testing.T) {
 	r.put(r.c, h, "urgent", 0, func(md *mqi.MD) { md.Priority = 9 })
 	r.end(store.Immediate)
 	r.clk.Advance(50 * time.Second) // goes on counting while it is down
-	r.st = r.openBolt()
-	r.open()
+	r.reopen()
 	h = r.openQ(r.c, "Q", inOut)
 	if s, _ := r.get(r.c, h, 0); s != "urgent" {
 		t.Errorf("first is %q", s)
@@ -113,7 +112,7 @@ func TestNPMClassDetails(t *testing.T) {
 }
 
 func TestTemporaryDynamicNeverSurvives(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QMODEL", "TEMP", "DEFTYPE", "TEMPDYN", "NPMCLASS", "HIGH")
 	r.define("QMODEL", "PERM", "DEFTYPE", "PERMDYN", "NPMCLASS", "HIGH")
 	for _, model := range []string{"TEMP", "PERM"} {
@@ -134,7 +133,7 @@ func TestTemporaryDynamicNeverSurvives(t *testing.T) {
 
 // HARDENBO: the backout count of a persistent message survives.
 func TestBackoutCountSurvives(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "p", 0, persistent)
@@ -152,7 +151,7 @@ func TestBackoutCountSurvives(t *testing.T) {
 
 // Messages of a queue that has no definition any more go at start.
 func TestOrphansDropped(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	r.put(r.c, r.openQ(r.c, "Q", inOut), "p", 0, persistent)
 	var tx store.Tx
@@ -162,7 +161,7 @@ func TestOrphansDropped(t *testing.T) {
 	}
 	r.restart(store.Quiesce)
 	r.end(store.Quiesce)
-	r.st = r.openBolt()
+	r.st = r.openStore()
 	var left []string
 	if err := r.st.Live(func(l store.Live) error { left = append(left, fmt.Sprint(l.Q)); return nil }); err != nil {
 		t.Fatal(err)
@@ -181,7 +180,7 @@ func TestOrphansDropped(t *testing.T) {
 func TestNPMClassFullQueue(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []store.StopMode{store.Quiesce, store.Immediate} {
-		r := newBoltRig(t)
+		r := newRig(t, onDisk)
 		r.define("QLOCAL", "Q", "NPMCLASS", "HIGH", "MAXDEPTH", "3", "PROPCTL", "ALL")
 		h := r.openQ(r.c, "Q", inOut)
 		as, text := rfh2Message(t, "one", `<usr><colour>red</colour></usr>`)
@@ -221,7 +220,7 @@ func TestNPMClassFullQueue(t *testing.T) {
 // After a kill or a loss of power, seen in the files as they are while the queue manager runs: NORMAL is discarded; a message of
 // HIGH is whole or absent, and once; persistent messages stay. Kept messages of the end before are no exception.
 func TestNPMClassCrash(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	for _, q := range [][2]string{{"NORMAL", "NORMAL"}, {"HIGH", "HIGH"}} {
 		r.define("QLOCAL", q[0], "NPMCLASS", q[1])
 		h := r.openQ(r.c, q[0], inOut)
@@ -243,8 +242,7 @@ func TestNPMClassCrash(t *testing.T) {
 	}
 	r.end(store.Preempt)
 	r.dir = crashed
-	r.st = r.openBolt()
-	r.open()
+	r.reopen()
 	if got := r.drainAll("NORMAL"); got != "p" {
 		t.Errorf("NORMAL: %q", got)
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 func TestSavedMessagesStayUntilTheStartUpScriptsAreComplete(t *testing.T) {
-	r := newPSBoltRig(t)
-	put := func(queue string) { r.put(r.c, openFor(t, r.c, queue, mqi.MQOO_OUTPUT), 0) }
+	r := newRig(t, started, onDisk)
+	put := func(queue string) { r.put(r.c, openFor(t, r.c, queue, mqi.MQOO_OUTPUT), "hello", 0) }
 	wantDepth := func(queue string, want int) {
 		t.Helper()
 		if got := r.m.Lookup(ClassQueue, queue).Queue.depth(); got != want {
@@ -76,7 +76,7 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 	st, err := store.Start(r.store)
 	wantRC(t, err, 0)
 	r.st, r.opt.Store = st, watchedLoad{st, func() { wantReserved("while the messages are loaded", true) }}
-	r.objRig.open()
+	r.open()
 	if got := r.m.Lookup(ClassQueue, "SAVED").Queue.depth(); got != messages {
 		t.Errorf("%d of %d messages have survived", got, messages)
 	}
@@ -87,9 +87,9 @@ func TestSavedMessagesKeepTheirSpaceUntilTheStartUpScriptsAreComplete(t *testing
 }
 
 func TestFailedDeletionLeavesTheSpaceReserved(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE QLOCAL(Q) NPMCLASS(HIGH)")
-	r.put(r.c, openFor(t, r.c, "Q", mqi.MQOO_OUTPUT), 0)
+	r.put(r.c, openFor(t, r.c, "Q", mqi.MQOO_OUTPUT), "hello", 0)
 	q := r.m.Lookup(ClassQueue, "Q").Queue
 	q.setDead(true)
 	ReviewStopSpace(r.m)
@@ -110,14 +110,14 @@ func TestStoreReservesSpaceForEachMessageThatAStopMaySave(t *testing.T) {
 		{name: "stored reply", queue: "SYSTEM.BROKER.AGGR.P.REPLY", class: "NORMAL", reserved: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newPSBoltRig(t)
+			r := newRig(t, started, onDisk)
 			r.ok("DEFINE QLOCAL(" + c.queue + ") NPMCLASS(" + c.class + ")")
 			h := openFor(t, r.c, c.queue, mqi.MQOO_OUTPUT)
 			if c.delayed {
 				_, err := tryDelayed(r.c, h, 5000, "delayed", 0)
 				wantRC(t, err, 0)
 			} else {
-				r.put(r.c, h, 0)
+				r.put(r.c, h, "hello", 0)
 			}
 			if reserved := r.st.Unsaved(); reserved != c.reserved {
 				t.Errorf("space is reserved: %t, want %t", reserved, c.reserved)

@@ -46,12 +46,12 @@ func play(model map[string]modelObject, verb, kind, name, descr string, replace 
 // Random commands, up to 20 in flight, against the model; now and then the manager is opened again.
 func TestRandomHistory(t *testing.T) { bothWays(t, testRandomHistory) }
 
-func testRandomHistory(t *testing.T) {
+func testRandomHistory(t *testing.T, tuning rigOption) {
 	seed := testSeed()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	pick := func(s ...string) string { return s[rnd.IntN(len(s))] }
-	r := newObjRig(t)
+	r := newRig(t, started, tuning)
 	model := map[string]modelObject{}
 	type flying struct {
 		text string
@@ -95,7 +95,7 @@ func testRandomHistory(t *testing.T) {
 	checkModel(t, r, model)
 }
 
-func checkModel(t *testing.T, r *objRig, model map[string]modelObject) {
+func checkModel(t *testing.T, r *rig, model map[string]modelObject) {
 	t.Helper()
 	var want []string
 	for n, o := range model {

@@ -61,12 +61,12 @@ func (s *slowStore) set(hold chan struct{}, fail error) {
 	s.mu.Unlock()
 }
 
-func slowRig(t *testing.T) (*objRig, *slowStore) {
+func slowRig(t *testing.T) (*rig, *slowStore) {
 	s := &slowStore{Store: store.OpenMem()}
-	return newObjRig(t, func(o *Options) { o.Store = s }), s
+	return newRig(t, started, with(func(o *Options) { o.Store = s })), s
 }
 
-func (r *objRig) submit(text string) mqsc.Pending {
+func (r *rig) submit(text string) mqsc.Pending {
 	r.t.Helper()
 	c, serr := mqsc.ParseCommand(text)
 	if serr != nil {
@@ -173,7 +173,7 @@ func TestOutcomeOfACommandUnknown(t *testing.T) {
 
 // One goroutine with many commands in flight never waits for itself, and each command sees those before it.
 func TestPipelineSeesItself(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	var ps []mqsc.Pending
 	for _, c := range []string{
 		"DEFINE QLOCAL(A) MAXDEPTH(1)", "ALTER QLOCAL(A) MAXDEPTH(2)", "DEFINE QLOCAL(B) LIKE(A)", "DEFINE QLOCAL(A) REPLACE MAXDEPTH(3)",
@@ -211,7 +211,7 @@ func TestWaitCancelled(t *testing.T) {
 
 // Many goroutines change the same objects; every reply is one that the rules allow, and nothing is left latched.
 func TestConcurrentCommands(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	var wg sync.WaitGroup
 	for g := range 8 {
 		wg.Go(func() {
@@ -239,7 +239,7 @@ func TestConcurrentCommands(t *testing.T) {
 
 // Objects outlive the manager; queue ids are never given twice.
 func TestReopen(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(A) MAXDEPTH(9) DESCR('it''s')")
 	r.ok("DEFINE QLOCAL(B)")
 	last := r.m.Lookup(ClassQueue, "B").Queue.qid
@@ -262,7 +262,7 @@ func TestReopen(t *testing.T) {
 
 // 10,000 definitions in flight as a script has them, and their display.
 func TestTenThousandQueues(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	var b strings.Builder
 	for i := range 10000 {
 		fmt.Fprintf(&b, "DEFINE QLOCAL(LOAD.%05d) DESCR('queue number %d') MAXDEPTH(%d)\n", i, i, i)

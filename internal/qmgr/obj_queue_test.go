@@ -8,48 +8,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-func (r *objRig) connect() *Conn {
-	r.t.Helper()
-	c, err := r.m.Connect(bg, auth.Identity{User: "app", Admin: true}, ConnectOptions{ApplName: "amqsput"})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.t.Cleanup(func() { c.Break() })
-	return c
-}
-
-func (r *objRig) openQ(c *Conn, name string, opts int32) Handle {
-	r.t.Helper()
-	od := mqi.DefaultOD()
-	od.ObjectName = name
-	h, err := c.Open(bg, &od, opts)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return h
-}
-
-func (r *objRig) put(c *Conn, h Handle, opts int32) {
-	r.t.Helper()
-	md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
-	pmo.Options = opts
-	if err := c.Put(bg, h, &md, &pmo, []byte("hello")); err != nil {
-		r.t.Fatal(err)
-	}
-}
-
 // DISPLAY QSTATUS(*) TYPE(HANDLE) walks over the connections once, however many queues there are; the rows are in the order of the
 // queues. With 50,000 queues and twenty clients at work it took more than a minute in a build that watches its locks.
 func TestHandlesOfManyQueues(t *testing.T) {
 	const queues, conns = 300, 20
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(OTHER)")
 	for i := range queues {
 		r.ok(fmt.Sprintf("DEFINE QLOCAL(A%03d)", i))
@@ -71,7 +40,7 @@ func TestHandlesOfManyQueues(t *testing.T) {
 
 // What is open, or holds messages, is changed and deleted only where the rules let it.
 func TestCommandsOnQueuesInUse(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started, unconnected)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QALIAS(AL) TARGET(Q)")
 	c := r.connect()
@@ -90,7 +59,7 @@ func TestCommandsOnQueuesInUse(t *testing.T) {
 		t.Errorf("connections with the queue open: %v", rows)
 	}
 	r.refuse("AMQ8277E", "DISPLAY CONN(*) TYPE(CONN) WHERE(OBJNAME EQ Q)")
-	r.put(c, h, 0)
+	r.put(c, h, "hello", 0)
 	if err := c.Close(bg, h, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +89,7 @@ func TestCommandsOnQueuesInUse(t *testing.T) {
 	}
 	// An uncommitted message keeps a queue even from PURGE.
 	h = r.openQ(c, "Q", mqi.MQOO_OUTPUT)
-	r.put(c, h, mqi.MQPMO_SYNCPOINT)
+	r.put(c, h, "hello", mqi.MQPMO_SYNCPOINT)
 	if err := c.Close(bg, h, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +107,7 @@ func TestCommandsOnQueuesInUse(t *testing.T) {
 
 // NOSHARE while two have the queue open for input needs FORCE.
 func TestNoShareInUse(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	c := r.connect()
 	r.openQ(c, "Q", mqi.MQOO_INPUT_SHARED)
@@ -151,7 +120,7 @@ func TestNoShareInUse(t *testing.T) {
 }
 
 func TestDynamicQueueRecords(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QMODEL(M) MAXDEPTH(17) DEFTYPE(PERMDYN) SHARE")
 	model := r.m.Lookup(ClassQueue, "M").Def()
 	for _, typ := range []string{"TEMPDYN", "PERMDYN"} {
@@ -194,7 +163,7 @@ func TestLifeOnDisk(t *testing.T) {
 		}
 		return st
 	}
-	r := newObjRig(t, func(o *Options) { o.Store = openStore() })
+	r := newRig(t, started, unconnected, with(func(o *Options) { o.Store = openStore() }))
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(3)")
 	r.ok("DEFINE LISTENER(L) TRPTYPE(TCP) PORT(0) CONTROL(QMGR)")
 	r.ok("START LISTENER(L)")
@@ -219,7 +188,7 @@ func TestLifeOnDisk(t *testing.T) {
 
 // What is damaged in the store is named, not guessed at.
 func TestDamagedDefinition(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) DESCR('x')")
 	k := storeKey(ClassQueue, "Q")
 	v, err := r.st.Get(store.TableObjects, k)
@@ -266,7 +235,7 @@ func FuzzDecodeDef(f *testing.F) {
 
 // The data directory may be elsewhere at every start; what follows from it goes along.
 func TestMovedDirectory(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.want("DISPLAY QMGR SSLKEYR", "QMNAME(QM1) SSLKEYR(/data/QM1/ssl/key)")
 	r.ok("ALTER QMGR DESCR('x')")
 	r.opt.Dir = "/moved"

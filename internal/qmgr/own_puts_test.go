@@ -90,7 +90,7 @@ func TestOwnPutsStayHiddenFromComponents(t *testing.T) {
 }
 
 func TestOwnPutsOfAnotherBranchAreHidden(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	wantXA(t, r.c.XAOpen(bg, ""), XAOK)
@@ -196,7 +196,7 @@ func TestGetOfOwnPuts(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newBoltRig(t)
+			r := newRig(t, onDisk)
 			r.define("QLOCAL", "Q", "NPMCLASS", "HIGH")
 			test(r, r.openQ(r.c, "Q", inOut))
 			wantRC(t, r.c.Commit(bg), 0)
@@ -224,7 +224,7 @@ func TestUnitEndsBeforeGetOfOwnPutFinishes(t *testing.T) {
 		"break":   {func(_ *rig, c *Conn) { c.Break() }, "", mqi.MQRC_CONNECTION_BROKEN},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newBoltRig(t)
+			r := newRig(t, onDisk)
 			q := r.define("QLOCAL", "Q").Queue
 			c := r.connect()
 			h, other := r.openQ(c, "Q", inOut), r.openQ(r.c, "Q", inOut)

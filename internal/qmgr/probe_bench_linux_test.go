@@ -16,7 +16,7 @@ import (
 // the first divided by that of the second, both over the same seconds; the goal is 0.8.
 func BenchmarkPutAgainstProbe(b *testing.B) {
 	const turn, size = 64, 32 << 20
-	r := newBoltRig(b)
+	r := newRig(b, onDisk)
 	r.define("QLOCAL", "Q", "MAXDEPTH", "999999999")
 	h := r.openQ(r.c, "Q", inOut)
 	f, err := os.Create(filepath.Join(b.TempDir(), "probe"))

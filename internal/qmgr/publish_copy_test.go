@@ -16,7 +16,7 @@ import (
 // "copied into the message received by a subscriber when a message is being published": MQCOPY_PUBLISH, which is part of the default,
 // decides for the properties of a message handle and for those in an MQRFH2, live and retained.
 func TestCopyOptionsOfPublications(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	live, _ := r.managed(r.c, "T", 0)
 	chosen, _ := r.managed(r.c, "T", 0, func(sd *mqi.SD) { sd.SelectionString = "pub = 'x' AND forward IS NULL" })
 	hm, err := r.c.CreateMsgHandle(0)
@@ -59,7 +59,7 @@ func TestCopyOptionsOfPublications(t *testing.T) {
 }
 
 // propNames gets a message "body" and gives the names of its properties, sorted.
-func (r *psRig) propNames(q Handle) string {
+func (r *rig) propNames(q Handle) string {
 	r.t.Helper()
 	hm, err := r.c.CreateMsgHandle(0)
 	wantRC(r.t, err, 0)
@@ -83,7 +83,7 @@ func (r *psRig) propNames(q Handle) string {
 
 // Topic strings and user data may hold any character: a copy's properties have it as it is.
 func TestPropertiesOfAnyCharacters(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	for _, s := range []string{"a<\x01>&\"'", "a\t\r\n ", " \xff<", "]]>"} {
 		topic := "t" + s
 		q, _ := r.managed(r.c, topic, 0, func(sd *mqi.SD) { sd.SubUserData = s })
@@ -107,7 +107,7 @@ func TestPropertiesOfAnyCharacters(t *testing.T) {
 
 // MQPMO_NOT_OWN_SUBS keeps a publication from a shared subscription that the publisher has open, whoever opened it last.
 func TestNotOwnSharedSubscription(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	a := r.member("a", "T", "S", 0)
 	dest := queueOf(t, a.c, a.hsub)
 	depth := func() int { return r.m.Lookup(ClassQueue, dest).Queue.depth() }
@@ -133,9 +133,9 @@ func TestNotOwnSharedSubscription(t *testing.T) {
 func TestLentBodyIsRetained(t *testing.T) {
 	for _, size := range []int{100, retain.InlineBody + 1000} {
 		for _, opts := range []int32{0, mqi.MQPMO_SYNCPOINT} {
-			r := newPSRig(t)
+			r := newRig(t, started)
 			h := r.openTopic(r.c, "T")
-			r.managed(r.connect("sub"), "T", 0)
+			r.managed(r.connectAs("sub"), "T", 0)
 			md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
 			pmo.Options = mqi.MQPMO_RETAIN | opts
 			want := strings.Repeat("A", size)
@@ -170,15 +170,9 @@ func (c *hookClock) Now() time.Time {
 	return c.Clock.Now()
 }
 
-func newHookedRig(t *testing.T, within string, options ...func(*Options)) (*psRig, *hookClock) {
+func newHookedRig(t *testing.T, within string, options ...rigOption) (*rig, *hookClock) {
 	clk := &hookClock{within: within}
-	r := &psRig{objRig: newObjRig(t, append(options, func(o *Options) {
-		if clk.Clock == nil { // otherwise this is a restart
-			clk.Clock = o.Clock
-		}
-		o.Clock = clk
-	})...)}
-	r.c = r.connect("app")
+	r := newRig(t, append(options, started, with(func(o *Options) { clk.Clock, o.Clock = o.Clock, clk }))...)
 	return r, clk
 }
 
@@ -186,7 +180,7 @@ func newHookedRig(t *testing.T, within string, options ...func(*Options)) (*psRi
 // it.
 func TestSubscribeBesideLateCopies(t *testing.T) {
 	r, clk := newHookedRig(t, "lateCopies")
-	pub, other := r.connect("pub"), r.connect("other")
+	pub, other := r.connectAs("pub"), r.connectAs("other")
 	wantRC(t, tryPub(pub, "T", "x", mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN), 0)
 	between, _ := r.managed(r.c, "T", 0)
 	var beside Handle
@@ -207,7 +201,7 @@ func TestSubscribeBesideLateCopies(t *testing.T) {
 // Delivery rule ALL: a subscription that ends while the copies are made keeps the others from nothing; one that is there and cannot have
 // its copy does.
 func TestAllWithoutWhoHasGone(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE SUB(GOES) TOPICSTR('T') DESTCLAS(MANAGED)")
 	r.ok("DEFINE QLOCAL(Q)")
@@ -227,18 +221,18 @@ func TestAllWithoutWhoHasGone(t *testing.T) {
 		wantRC(t, r.m.commit(u), 0)
 		return 0
 	}
-	if rc := send(); rc != 0 || r.curDepth("Q") != 1 {
-		t.Errorf("one ends: %d, %d copies", rc, r.curDepth("Q"))
+	if rc := send(); rc != 0 || r.depth("Q") != 1 {
+		t.Errorf("one ends: %d, %d copies", rc, r.depth("Q"))
 	}
 	r.ok("ALTER QLOCAL(Q) PUT(DISABLED)")
-	if rc := send(); rc != mqi.MQRC_PUBLICATION_FAILURE || r.curDepth("Q") != 1 {
-		t.Errorf("one cannot: %d, %d copies", rc, r.curDepth("Q"))
+	if rc := send(); rc != mqi.MQRC_PUBLICATION_FAILURE || r.depth("Q") != 1 {
+		t.Errorf("one cannot: %d, %d copies", rc, r.depth("Q"))
 	}
 }
 
 // A subscription's queue keeps its own rules: an alias with PUT(DISABLED) takes nothing, MSGDLVSQ(FIFO) knows no priorities.
 func TestCopiesObeyTheirQueue(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE QLOCAL(Q) MSGDLVSQ(FIFO)")
 	r.ok("DEFINE QALIAS(A) TARGET(Q) PUT(DISABLED)")

@@ -11,7 +11,7 @@ import (
 
 // A topic is opened at this queue manager, by its name or none; another one's topics are not known here.
 func TestTopicOfThisQueueManager(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	for qm, want := range map[string]mqi.RC{"": 0, "QM1": 0, "QM2": mqi.MQRC_UNKNOWN_OBJECT_Q_MGR} {
 		od := topicOD("T")
 		od.ObjectQMgrName = qm
@@ -27,7 +27,7 @@ func TestTopicOfThisQueueManager(t *testing.T) {
 // Of a descriptor's flags a publication keeps that it may be segmented; those of groups are refused, and a descriptor of version 1
 // has none.
 func TestPublicationFlags(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q, _ := r.managed(r.c, "T", 0)
 	for _, c := range []struct {
 		version, flags int32
@@ -54,7 +54,7 @@ func TestPublicationFlags(t *testing.T) {
 
 // A subscription gets nothing from the very millisecond on at which it ends, also before it is removed.
 func TestEndedSubscriptionGetsNothing(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	_, hs := r.managed(r.c, "T", 0)
 	h, err := r.c.handle("test", hs)
 	wantRC(t, err, 0)
@@ -77,7 +77,7 @@ func TestEndedSubscriptionGetsNothing(t *testing.T) {
 // A copy may be as long as MAXMSGL of the subscription's queue says, and no longer; on its way to another queue manager its header
 // counts.
 func TestLongestCopy(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE QLOCAL(Q) MAXMSGL(3)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q)")
@@ -86,7 +86,7 @@ func TestLongestCopy(t *testing.T) {
 	for text, want := range map[string]int{"123": 1, "1234": 0} {
 		r.pub("T", text, 0)
 		for _, q := range []string{"Q", "X"} {
-			if got := r.curDepth(q); got != want {
+			if got := r.depth(q); got != want {
 				t.Errorf("%d bytes: %d copies on %s, want %d", len(text), got, q, want)
 			}
 			r.ok("CLEAR QLOCAL(" + q + ")")
@@ -96,7 +96,7 @@ func TestLongestCopy(t *testing.T) {
 
 // The properties of a copy travel in its data, so the longest copy fills MAXMSGL of the transmission queue exactly.
 func TestLongestCopyWithProperties(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE QLOCAL(X) USAGE(XMITQ) MAXMSGL(5000)")
 	r.ok("DEFINE SUB(FAR) TOPICSTR('T') DEST(Q) DESTQMGR(X)")
@@ -105,14 +105,14 @@ func TestLongestCopyWithProperties(t *testing.T) {
 	empty, _ := x.msgs.Oldest()
 	r.pub("T", strings.Repeat("x", 5000-int(empty.Size)), 0)
 	r.pub("T", strings.Repeat("x", 5001-int(empty.Size)), 0)
-	if got := r.curDepth("X"); got != 2 || empty.Size <= mqi.MQXQH_CURRENT_LENGTH {
+	if got := r.depth("X"); got != 2 || empty.Size <= mqi.MQXQH_CURRENT_LENGTH {
 		t.Errorf("%d copies, of which the empty one has %d bytes", got, empty.Size)
 	}
 }
 
 // An MQRFH2 of which everything passes to subscribers reaches them byte by byte as it was published, however it is written.
 func TestHeaderPassesAsItIs(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) PROPCTL(FORCE)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) PSPROP(NONE)")
 	h := mqi.RFH2{Encoding: mqi.MQENC_NATIVE, CodedCharSetID: 1208, Format: mqi.MQFMT_STRING, NameValueCCSID: 1208,
@@ -131,7 +131,7 @@ func TestHeaderPassesAsItIs(t *testing.T) {
 // Where a copy that cannot be made takes the others back, a get that waits is given nothing before all of them are made.
 func TestNothingAtOnceUnderAll(t *testing.T) {
 	for _, rule := range []string{"ALL", "ALLDUR"} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("ALTER QMGR DEADQ(' ')")
 		r.ok("DEFINE TOPIC(T) TOPICSTR('t') NPMSGDLV(" + rule + ")")
 		r.ok("DEFINE QLOCAL(FULL) MAXDEPTH(0)")
@@ -158,7 +158,7 @@ func TestNothingAtOnceUnderAll(t *testing.T) {
 
 // The priority of a queue that is known by an alias is the alias's.
 func TestPriorityOfTheAlias(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) DEFPRTY(3)")
 	r.ok("DEFINE QALIAS(AL) TARGET(Q) DEFPRTY(7)")
 	for dest, want := range map[string]int32{"Q": 3, "AL": 7} {
@@ -173,7 +173,7 @@ func TestPriorityOfTheAlias(t *testing.T) {
 
 // What a publisher says of groups, of backing out and of its application's origin is not its subscribers'.
 func TestFieldsThatAreNotPassedOn(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q, _ := r.managed(r.c, "T", 0)
 	h, err := r.c.Open(bg, topicOD("T"), mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT)
 	wantRC(t, err, 0)
@@ -191,7 +191,7 @@ func TestFieldsThatAreNotPassedOn(t *testing.T) {
 
 // A publication is no longer than MAXMSGL of the queue manager, whether anybody subscribes or not.
 func TestLongestPublication(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR MAXMSGL(32768)")
 	wantRC(t, tryPub(r.c, "T", strings.Repeat("x", 32768), 0), 0)
 	wantRC(t, tryPub(r.c, "T", strings.Repeat("x", 32769), 0), mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR)

@@ -18,7 +18,7 @@ import (
 
 // 000/1 to 4, 25 to 27, 43, 44: what a publication makes, and DISPLAY TPSTATUS of it.
 func TestAcceptance000Tree(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	base := r.count()
 	r.pub("USA/Alabama/Auburn", "x", 0)
 	r.wantNodes("USA USA/Alabama USA/Alabama/Auburn", "")
@@ -49,7 +49,7 @@ func TestAcceptance000Tree(t *testing.T) {
 	}
 }
 
-func (r *psRig) wantTPCount(n int) {
+func (r *rig) wantTPCount(n int) {
 	r.t.Helper()
 	if got := r.field("DISPLAY PUBSUB ALL", "TPCOUNT"); got != strconv.Itoa(n) {
 		r.t.Errorf("TPCOUNT(%s), want %d", got, n)
@@ -58,7 +58,7 @@ func (r *psRig) wantTPCount(n int) {
 
 // 000/5: empty levels.
 func TestAcceptance000EmptyLevels(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	base := r.count()
 	r.openTopic(r.c, "A//B")
 	r.wantNodes("A A/ A//B", "/A A/B")
@@ -79,7 +79,7 @@ func TestAcceptance000EmptyLevels(t *testing.T) {
 
 // 000/6 to 9, 52: a topic object ties a node and keeps it.
 func TestAcceptance000TopicObject(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	r.pub("USA/Alabama/Auburn", "x", 0)
 	before := r.count()
@@ -113,7 +113,7 @@ func TestAcceptance000TopicObject(t *testing.T) {
 
 // 000/10 to 14, 45: TREELIFE.
 func TestAcceptance000TreeLife(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	if got := r.field("DISPLAY QMGR TREELIFE", "TREELIFE"); got != "1800" {
 		t.Errorf("TREELIFE(%s)", got)
 	}
@@ -144,7 +144,7 @@ func TestAcceptance000TreeLife(t *testing.T) {
 }
 
 // tryCmd is the refusal of a command that may not even parse, "" when it was done.
-func (r *psRig) tryCmd(text string) string {
+func (r *rig) tryCmd(text string) string {
 	out, res := r.script(text + "\n")
 	if res.Failed == 0 && res.SyntaxErrors == 0 {
 		return ""
@@ -154,7 +154,7 @@ func (r *psRig) tryCmd(text string) string {
 
 // 000/15 to 22: retained publications.
 func TestAcceptance000Retained(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	for _, keyword := range []string{"CLTRTYPE", "CLRTYPE"} {
 		r.pub("USA/Alabama", "kept", mqi.MQPMO_RETAIN)
@@ -188,7 +188,7 @@ func TestAcceptance000Retained(t *testing.T) {
 	r.wantNodes("", "E")
 }
 
-func (r *psRig) wantRetained(topic, want string) {
+func (r *rig) wantRetained(topic, want string) {
 	r.t.Helper()
 	if got := r.field("DISPLAY TPSTATUS('"+topic+"') RETAINED", "RETAINED"); got != want {
 		r.t.Errorf("%s: RETAINED(%s), want %s", topic, got, want)
@@ -197,7 +197,7 @@ func (r *psRig) wantRetained(topic, want string) {
 
 // 000/23, 24, 28 to 31, 51: publishers.
 func TestAcceptance000Publishers(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	h := r.openTopic(r.c, "USA/Alabama/Auburn")
 	r.pass(20 * time.Second)
@@ -224,7 +224,7 @@ func TestAcceptance000Publishers(t *testing.T) {
 	r.wantPubCount("USA/Alabama", 2)
 	r.close(r.c, h2, 0)
 	r.wantPubCount("USA/Alabama", 1)
-	other := r.connect("other")
+	other := r.connectAs("other")
 	r.openTopic(other, "USA/Alabama/Auburn")
 	got := r.show("DISPLAY TPSTATUS('USA/Alabama/#') TYPE(PUB) ACTCONN")
 	if len(got) != 2 {
@@ -261,7 +261,7 @@ func TestAcceptance000Publishers(t *testing.T) {
 
 func connOf(c *Conn) string { return strings.ToUpper(hex.EncodeToString(c.id[:])) }
 
-func (r *psRig) wantPubCount(topic string, n int) {
+func (r *rig) wantPubCount(topic string, n int) {
 	r.t.Helper()
 	if got := r.field("DISPLAY TPSTATUS('"+topic+"')", "PUBCOUNT"); got != strconv.Itoa(n) {
 		r.t.Errorf("%s: PUBCOUNT(%s), want %d", topic, got, n)
@@ -270,7 +270,7 @@ func (r *psRig) wantPubCount(topic string, n int) {
 
 // 000/32 to 37: subscribers.
 func TestAcceptance000Subscribers(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(D1) TOPICSTR('S/1') DEST(Q)")
@@ -307,7 +307,7 @@ func TestAcceptance000Subscribers(t *testing.T) {
 
 // 000/38: each of the five reasons alone keeps a topic, and its end ends it.
 func TestAcceptance000FiveReasons(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	r.ok("DEFINE TOPIC(T1) TOPICSTR('R1')")
 	r.pub("R2", "x", mqi.MQPMO_RETAIN)
@@ -331,7 +331,7 @@ func TestAcceptance000FiveReasons(t *testing.T) {
 
 // 000/39, 40: topics that nobody needs any more do not pile up.
 func TestAcceptance000Shrinks(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.life(2)
 	base := r.count()
 	for i := range 1000 {
@@ -359,7 +359,7 @@ func TestAcceptance000Shrinks(t *testing.T) {
 
 // 000/46 to 49: what a restart brings back.
 func TestAcceptance000Restart(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	base := r.count()
 	r.ok("DEFINE TOPIC(TO) TOPICSTR('R/obj')")
 	r.pub("R/ret", "kept", mqi.MQPMO_RETAIN, persistent)
@@ -388,7 +388,7 @@ func TestAcceptance000Restart(t *testing.T) {
 	}
 }
 
-func openFor(t *testing.T, c *Conn, queue string, opts int32) Handle {
+func openFor(t testing.TB, c *Conn, queue string, opts int32) Handle {
 	t.Helper()
 	od := mqi.DefaultOD()
 	od.ObjectName = queue

@@ -9,7 +9,7 @@ import (
 
 // The branch $SYS/MQ is kept apart: wildcards from above, attributes from above and rights given above do not reach it.
 func TestAdminTopicsAreApart(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER TOPIC(SYSTEM.BASE.TOPIC) DEFPRTY(7) CAPEXPRY(100)")
 	r.ok("ALTER TOPIC(SYSTEM.ADMIN.TOPIC) DEFPRTY(ASPARENT)")
 	if got := r.field("DISPLAY TPSTATUS('$SYS/MQ') DEFPRTY", "DEFPRTY"); got != "0" {
@@ -39,7 +39,7 @@ func TestAdminTopicsAreApart(t *testing.T) {
 
 // Interceptors, of a level above 1, are sent no retained publications.
 func TestRetainedIsOfLevelOne(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.pub("lv", "kept", mqi.MQPMO_RETAIN)
 	for level, want := range map[int32]string{0: "kept", 1: "kept", 2: "", 9: ""} {
 		q, _ := r.managed(r.c, "lv", 0, func(sd *mqi.SD) { sd.SubLevel = level })
@@ -51,7 +51,7 @@ func TestRetainedIsOfLevelOne(t *testing.T) {
 
 // MQSO_RESUME says nothing beside MQSO_ALTER.
 func TestResumeBesideAlter(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	_, s := r.managed(r.c, "a", durable, named("N"))
 	r.close(r.c, s, 0)
 	_, _, err := r.c.Subscribe(bg, subSD("a", resume|alter|managed|durable, named("N"),

@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sort"
 	"strings"
@@ -65,7 +64,7 @@ type psPub struct {
 }
 
 type psModel struct {
-	*psRig
+	*rig
 	rt       *rapid.T
 	subs     []*psSub
 	retained map[string]psRetained
@@ -400,17 +399,15 @@ func (m *psModel) compare() {
 	}
 }
 
-func runPubsubHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
-	r := &psRig{dir: dir}
-	r.objRig = newObjRig(t, func(o *Options) { o.Store = openTestStore(t, dir) })
+func runPubsubHistory(t *testing.T, rt *rapid.T, tuning rigOption, steps int) {
+	r := newRig(t, started, onDisk, tuning)
 	defer func() {
 		ctx, cancel := contextDone()
 		defer cancel()
 		_ = r.m.Stop(ctx, store.Preempt)
 	}()
-	r.c = r.connect("app")
 	r.life(psLife)
-	m := &psModel{psRig: r, rt: rt, retained: map[string]psRetained{}, pending: map[string]psRetained{}, used: map[string]time.Time{}}
+	m := &psModel{rig: r, rt: rt, retained: map[string]psRetained{}, pending: map[string]psRetained{}, used: map[string]time.Time{}}
 	for range steps {
 		m.step()
 	}
@@ -436,14 +433,13 @@ func TestPubsubHistory(t *testing.T) {
 	bothWays(t, testPubsubHistory)
 }
 
-func testPubsubHistory(t *testing.T) {
+func testPubsubHistory(t *testing.T, tuning rigOption) {
 	setClearOneByOne(t, clearOneByOne) // changes in between
 	n := 0
-	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
 		if n++; n > 40 {
 			return // each run syncs a few hundred times
 		}
-		runPubsubHistory(t, rt, filepath.Join(dir, fmt.Sprint(n)), 60)
+		runPubsubHistory(t, rt, tuning, 60)
 	})
 }

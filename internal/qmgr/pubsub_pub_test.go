@@ -13,7 +13,7 @@ import (
 
 // MQOPEN and MQPUT of topics: what is refused.
 func TestPublishRefusals(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(OFF) TOPICSTR('off') PUB(DISABLED)")
 	r.ok("DEFINE TOPIC(MC) TOPICSTR('mc') MCAST(ONLY)")
 	r.ok("DEFINE QALIAS(TO.TOPIC) TARGET(OFF) TARGTYPE(TOPIC)")
@@ -83,7 +83,7 @@ func TestPublishRefusals(t *testing.T) {
 	wantRC(t, r.c.Put1(bg, &alias, &md, &pmo, nil), mqi.MQRC_PUT_INHIBITED)
 }
 
-func (r *psRig) put2(h Handle, text string) {
+func (r *rig) put2(h Handle, text string) {
 	r.t.Helper()
 	_, err := tryPut(r.c, h, text, 0)
 	wantRC(r.t, err, 0)
@@ -105,7 +105,7 @@ func TestDeliveryRules(t *testing.T) {
 		for _, pers := range []bool{false, true} {
 			name := fmt.Sprintf("%s durable=%t dlq=%t use=%t persistent=%t", tc.rule, tc.badDurable, tc.dlq, tc.useDLQ, pers)
 			t.Run(name, func(t *testing.T) {
-				r := newPSRig(t)
+				r := newRig(t, started)
 				key := map[bool]string{false: "NPMSGDLV", true: "PMSGDLV"}[pers]
 				r.ok(fmt.Sprintf("DEFINE TOPIC(T) TOPICSTR('t') %s(%s) USEDLQ(%s)", key, tc.rule, objdef.YesNo(tc.useDLQ)))
 				r.ok("DEFINE QLOCAL(GOOD)")
@@ -150,10 +150,10 @@ func TestDeliveryRules(t *testing.T) {
 
 // A publication in a unit of work is there with its commit: copies and retained publication together.
 func TestPublishInUnitOfWork(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q1, _ := r.managed(r.c, "u", 0)
 	q2, _ := r.managed(r.c, "u", 0)
-	look := r.connect("other")
+	look := r.connectAs("other")
 	state := func() string {
 		s, hsub := r.managed(look, "u", 0)
 		defer r.close(look, hsub, 0)
@@ -180,9 +180,9 @@ func TestPublishInUnitOfWork(t *testing.T) {
 
 // Publish options that choose subscribers or change copies.
 func TestPublishOptions(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	own, _ := r.managed(r.c, "o", 0)
-	other := r.connect("other")
+	other := r.connectAs("other")
 	theirs, _ := r.managed(other, "o", 0, func(sd *mqi.SD) { sd.SubUserData = "<ud>" })
 	r.pub("o", "mine", mqi.MQPMO_NOT_OWN_SUBS, func(md *mqi.MD) { md.ReplyToQ = "REPLY" })
 	if got := r.all(r.c, own); got != "" {
@@ -216,7 +216,7 @@ func TestPublishOptions(t *testing.T) {
 
 // SubCorrelId, identity, priority of copies; SUBLEVEL; groups; wildcards of both schemes; BLOCK.
 func TestCopies(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	keep, _ := r.managed(r.c, "c/1", mqi.MQSO_SET_CORREL_ID|mqi.MQSO_SET_IDENTITY_CONTEXT, func(sd *mqi.SD) {
 		sd.PubAccountingToken[3], sd.PubApplIdentityData = 7, "ident"
 	})
@@ -272,7 +272,7 @@ func TestCopies(t *testing.T) {
 
 // Destinations of DEFINE SUB: remote queues, aliases, and an alias that has become one of a topic.
 func TestDestinations(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(QM2) USAGE(XMITQ)")
 	r.ok("DEFINE QLOCAL(BASE)")
 	r.ok("DEFINE QLOCAL(DEAD)")
@@ -300,7 +300,7 @@ func TestDestinations(t *testing.T) {
 
 // ALTER SUB comes into force for the next publication; the counters go on. DELETE SUB takes the managed queue along.
 func TestAdminSubs(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE SUB(S) TOPICSTR('s') DESTCLAS(MANAGED) USERDATA('one') PUBPRTY(3)")
 	q := r.field("DISPLAY SUB(S) DEST", "DEST")
 	r.pub("s", "1", 0, persistent)
@@ -340,7 +340,7 @@ func TestAdminSubs(t *testing.T) {
 
 // A retained publication that expires does not take a newer one of its topic with it, in the tree or in the store.
 func TestExpiryLeavesNewerRetained(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	for i := range 50 {
 		topic := fmt.Sprint("x/", i)
 		r.pub(topic, "old", mqi.MQPMO_RETAIN, persistent, func(md *mqi.MD) { md.Expiry = 10 })
@@ -364,9 +364,9 @@ func TestExpiryLeavesNewerRetained(t *testing.T) {
 // A retained publication reaches a subscription that is made between its put and its commit: neither the put nor the
 // store of retained publications could give it.
 func TestSubscribeBeforeCommit(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	early, _ := r.managed(r.c, "b", 0)
-	pub := r.connect("pub")
+	pub := r.connectAs("pub")
 	wantRC(t, tryPub(pub, "b", "new value", mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN), 0)
 	wantRC(t, tryPub(pub, "b", "not retained", mqi.MQPMO_SYNCPOINT), 0)
 	late, _ := r.managed(r.c, "b", 0)
@@ -381,7 +381,7 @@ func TestSubscribeBeforeCommit(t *testing.T) {
 
 // DEFINE SUB is sent what is retained, unless it says REQONLY(YES).
 func TestDefineSubGetsRetained(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.pub("k/1", "a", mqi.MQPMO_RETAIN)
 	r.pub("k/2", "b", mqi.MQPMO_RETAIN, persistent)
 	r.ok("DEFINE QLOCAL(Q1)")
@@ -398,7 +398,7 @@ func TestDefineSubGetsRetained(t *testing.T) {
 
 // PSPROP of DEFINE SUB: where topic and user data of a copy are.
 func TestPSProp(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	cases := []struct{ prop, format, has, not string }{
 		{"NONE", "MQSTR", "", "topic/x"},
 		{"MSGPROP", "MQSTR", "", "topic/x"},
@@ -421,7 +421,7 @@ func TestPSProp(t *testing.T) {
 
 // Expiry of a copy: as published, at most CAPEXPRY of the topic.
 func TestPublicationExpiry(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(CAP) TOPICSTR('cap') CAPEXPRY(50)")
 	r.ok("DEFINE TOPIC(OLD) TOPICSTR('old') CUSTOM('CAPEXPRY(70)')")
 	q, _ := r.managed(r.c, "#", 0)

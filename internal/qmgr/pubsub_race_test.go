@@ -23,10 +23,10 @@ func TestPubsubConcurrentClears(t *testing.T) {
 }
 
 func pubsubConcurrent(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.life(2)
 	const publishers, each = 4, 60
-	all := r.connect("watch")
+	all := r.connectAs("watch")
 	q, _ := r.managed(all, "#", mqi.MQSO_NEW_PUBLICATIONS_ONLY)
 	var wg, background sync.WaitGroup
 	var stop atomic.Bool
@@ -38,7 +38,7 @@ func pubsubConcurrent(t *testing.T) {
 		})
 	}
 	for p := range publishers {
-		c := r.connect(fmt.Sprint("p", p))
+		c := r.connectAs(fmt.Sprint("p", p))
 		wg.Go(func() {
 			for i := range each {
 				opts := int32(0)
@@ -63,7 +63,7 @@ func pubsubConcurrent(t *testing.T) {
 			}
 		})
 	}
-	come := r.connect("come")
+	come := r.connectAs("come")
 	bgRun(func(i int) {
 		opts := int32(create | managed)
 		name := func(*mqi.SD) {}

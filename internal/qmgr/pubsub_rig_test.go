@@ -3,72 +3,12 @@ package qmgr
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"sort"
 	"strings"
-	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
-
-// psRig is a created queue manager with connections: what publishes and subscribes.
-type psRig struct {
-	*objRig
-	dir string
-	c   *Conn
-}
-
-func newPSRig(t *testing.T) *psRig {
-	t.Helper()
-	r := &psRig{objRig: newObjRig(t)}
-	r.c = r.connect("app")
-	return r
-}
-
-// newPSBoltRig has a store that is still there after restart.
-func newPSBoltRig(t *testing.T) *psRig {
-	t.Helper()
-	r := &psRig{dir: filepath.Join(t.TempDir(), "QM1")}
-	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // after the manager's end
-	r.objRig = newObjRig(t, func(o *Options) { o.Store = openTestStore(t, r.dir) })
-	r.c = r.connect("app")
-	return r
-}
-
-func openTestStore(t testing.TB, dir string) store.Store {
-	t.Helper()
-	st, err := store.Start(testStoreOptions(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return st
-}
-
-// restart ends the queue manager and starts it again on the same files.
-func (r *psRig) restart(mode store.StopMode) {
-	r.t.Helper()
-	ctx, cancel := contextDone()
-	defer cancel()
-	if err := r.m.Stop(ctx, mode); err != nil {
-		r.t.Fatal(err)
-	}
-	r.opt.Store = openTestStore(r.t, r.dir)
-	r.st = r.opt.Store
-	r.objRig.open()
-	r.c = r.connect("app")
-}
-
-func (r *psRig) connect(user string) *Conn {
-	r.t.Helper()
-	c, err := r.m.Connect(bg, auth.Identity{User: user, UID: 1001, Admin: true}, ConnectOptions{ApplName: "amqspub"})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return c
-}
 
 func topicOD(s string) *mqi.OD {
 	od := mqi.DefaultOD()
@@ -77,7 +17,7 @@ func topicOD(s string) *mqi.OD {
 }
 
 // pub is MQPUT1 to a topic string.
-func (r *psRig) pub(topic, text string, opts int32, change ...func(*mqi.MD)) {
+func (r *rig) pub(topic, text string, opts int32, change ...func(*mqi.MD)) {
 	r.t.Helper()
 	wantRC(r.t, tryPub(r.c, topic, text, opts, change...), 0)
 }
@@ -92,14 +32,14 @@ func tryPub(c *Conn, topic, text string, opts int32, change ...func(*mqi.MD)) er
 }
 
 // openTopic is MQOPEN of a topic string for output.
-func (r *psRig) openTopic(c *Conn, topic string) Handle {
+func (r *rig) openTopic(c *Conn, topic string) Handle {
 	r.t.Helper()
 	h, err := c.Open(bg, topicOD(topic), mqi.MQOO_OUTPUT)
 	wantRC(r.t, err, 0)
 	return h
 }
 
-func (r *psRig) close(c *Conn, h Handle, opts int32) {
+func (r *rig) close(c *Conn, h Handle, opts int32) {
 	r.t.Helper()
 	wantRC(r.t, c.Close(bg, h, opts), 0)
 }
@@ -114,7 +54,7 @@ func subSD(topic string, opts int32, change ...func(*mqi.SD)) *mqi.SD {
 }
 
 // managed makes a managed nondurable subscription.
-func (r *psRig) managed(c *Conn, topic string, opts int32, change ...func(*mqi.SD)) (queue, hsub Handle) {
+func (r *rig) managed(c *Conn, topic string, opts int32, change ...func(*mqi.SD)) (queue, hsub Handle) {
 	r.t.Helper()
 	q, s, err := c.Subscribe(bg, subSD(topic, mqi.MQSO_CREATE|mqi.MQSO_MANAGED|opts, change...), 0)
 	wantRC(r.t, err, 0)
@@ -124,7 +64,7 @@ func (r *psRig) managed(c *Conn, topic string, opts int32, change ...func(*mqi.S
 func named(n string) func(*mqi.SD) { return func(sd *mqi.SD) { sd.SubName = n } }
 
 // all gets everything from a handle.
-func (r *psRig) all(c *Conn, h Handle) string {
+func (r *rig) all(c *Conn, h Handle) string {
 	r.t.Helper()
 	var out []string
 	for {
@@ -138,7 +78,7 @@ func (r *psRig) all(c *Conn, h Handle) string {
 }
 
 // node reports whether a topic is in the tree, as DISPLAY TPSTATUS says.
-func (r *psRig) node(topic string) bool {
+func (r *rig) node(topic string) bool {
 	r.t.Helper()
 	rep := r.cmd("DISPLAY TPSTATUS('" + topic + "') TYPE(TOPIC)")
 	if rep.Failed() {
@@ -161,7 +101,7 @@ func (r *psRig) node(topic string) bool {
 	return true
 }
 
-func (r *psRig) wantNodes(there string, not string) {
+func (r *rig) wantNodes(there string, not string) {
 	r.t.Helper()
 	for _, s := range strings.Fields(there) {
 		if !r.node(s) {
@@ -176,7 +116,7 @@ func (r *psRig) wantNodes(there string, not string) {
 }
 
 // topics are the topic strings of a DISPLAY TPSTATUS, sorted.
-func (r *psRig) topics(text string) string {
+func (r *rig) topics(text string) string {
 	r.t.Helper()
 	var out []string
 	if rep := r.cmd(text); !rep.Failed() {
@@ -193,7 +133,7 @@ func (r *psRig) topics(text string) string {
 }
 
 // field is one attribute of a DISPLAY that gives one row.
-func (r *psRig) field(text, key string) string {
+func (r *rig) field(text, key string) string {
 	r.t.Helper()
 	rows := r.show(text)
 	if len(rows) != 1 {
@@ -208,14 +148,14 @@ func (r *psRig) field(text, key string) string {
 }
 
 // pass moves the clock and waits until the loops have done what is due.
-func (r *psRig) pass(d time.Duration) {
+func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	r.clk.Advance(d)
 	r.settle()
 }
 
 // settle waits, in real time, until nothing is due in the topic tree.
-func (r *psRig) settle() {
+func (r *rig) settle() {
 	r.t.Helper()
 	tree := r.m.subs.tree
 	for end := time.Now().Add(20 * time.Second); ; {
@@ -236,7 +176,7 @@ func (r *psRig) settle() {
 }
 
 // eventually waits in real time for what another goroutine does.
-func (r *psRig) eventually(what string, ok func() bool) {
+func (r *rig) eventually(what string, ok func() bool) {
 	r.t.Helper()
 	for end := time.Now().Add(20 * time.Second); !ok(); time.Sleep(100 * time.Microsecond) {
 		if time.Now().After(end) {
@@ -245,9 +185,9 @@ func (r *psRig) eventually(what string, ok func() bool) {
 	}
 }
 
-func (r *psRig) count() int { return r.m.subs.tree.Count() }
+func (r *rig) count() int { return r.m.subs.tree.Count() }
 
-func (r *psRig) life(seconds int) {
+func (r *rig) life(seconds int) {
 	r.t.Helper()
 	r.ok(fmt.Sprintf("ALTER QMGR TREELIFE(%d)", seconds))
 }

@@ -19,7 +19,7 @@ const (
 
 // Options of MQSUB that exclude or need each other, and fields out of range.
 func TestSubscribeRefusals(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(OFF) TOPICSTR('off') SUB(DISABLED)")
 	r.ok("DEFINE TOPIC(NODUR) TOPICSTR('nodur') DURSUB(NO)")
 	r.ok("DEFINE TOPIC(MC) TOPICSTR('mc') MCAST(ONLY)")
@@ -86,7 +86,7 @@ func TestSubscribeRefusals(t *testing.T) {
 
 // The objects by which an operator stops subscribing: SYSTEM queues, PSMODE.
 func TestSubscribeStoresUnusable(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	try := func(opts int32) mqi.RC {
 		q, s, err := r.c.Subscribe(bg, subSD("a", create|managed|opts, named("n")), 0)
 		if err == nil {
@@ -124,7 +124,7 @@ func TestSubscribeStoresUnusable(t *testing.T) {
 // A managed nondurable subscription and its queue end together, whichever handle is closed first, or with the
 // connection.
 func TestManagedNondurable(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	queues := func() int { return len(r.m.List(managedNondurable+"*", ClassQueue)) }
 	sd := subSD("a/b", create|managed, func(sd *mqi.SD) { sd.SubUserData = "hello" })
 	q, s, err := r.c.Subscribe(bg, sd, 0)
@@ -159,7 +159,7 @@ func TestManagedNondurable(t *testing.T) {
 	wantRC(t, r.c.Close(bg, s, mqi.MQCO_DELETE), mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
 	r.close(r.c, s, 0)
 	for range 2 {
-		c := r.connect("other")
+		c := r.connectAs("other")
 		r.managed(c, "a/b", 0)
 		r.managed(c, "a/+", 0, named("with a name"))
 		wantRC(t, c.Disconnect(bg), 0)
@@ -171,7 +171,7 @@ func TestManagedNondurable(t *testing.T) {
 
 // A durable subscription lives without its application and over restarts; its publications wait.
 func TestManagedDurable(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	sd := subSD("d/#", create|managed|durable, named("D"), func(sd *mqi.SD) {
 		sd.SubUserData, sd.SubLevel, sd.PubPriority, sd.SelectionString = "ud", 3, 4, "JMSPriority > 0"
 	})
@@ -200,7 +200,7 @@ func TestManagedDurable(t *testing.T) {
 	if got := r.field("DISPLAY SBSTATUS(D) ALL", "ACTCONN"); got != connOf(r.c) {
 		t.Errorf("ACTCONN(%s)", got)
 	}
-	other := r.connect("app")
+	other := r.connectAs("app")
 	_, _, err = other.Subscribe(bg, &back, 0)
 	wantRC(t, err, mqi.MQRC_SUBSCRIPTION_IN_USE)
 	r.refuse("AMQ8148E", "DELETE SUB(D)")
@@ -217,7 +217,7 @@ func TestManagedDurable(t *testing.T) {
 
 // What MQSO_ALTER and MQSO_RESUME may not change.
 func TestAlterRefusals(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QLOCAL(Q2)")
 	h := openFor(t, r.c, "Q", mqi.MQOO_INPUT_SHARED)
@@ -261,14 +261,14 @@ func TestAlterRefusals(t *testing.T) {
 			t.Errorf("%s %x: %d, want %d", tc.name, tc.opts, rc, tc.rc)
 		}
 	}
-	_, _, err = r.connect("stranger").Subscribe(bg, subSD("t", resume|durable, named("U")), 0)
+	_, _, err = r.connectAs("stranger").Subscribe(bg, subSD("t", resume|durable, named("U")), 0)
 	wantRC(t, err, mqi.MQRC_IDENTITY_MISMATCH)
 
 	// Another user may resume what says MQSO_ANY_USERID, and is its user from then on.
 	_, s, err = r.c.Subscribe(bg, subSD("t", alter|durable|mqi.MQSO_ANY_USERID, named("U")), h)
 	wantRC(t, err, 0)
 	r.close(r.c, s, 0)
-	stranger := r.connect("stranger")
+	stranger := r.connectAs("stranger")
 	_, s, err = stranger.Subscribe(bg, subSD("t", resume|durable, named("U")), 0)
 	wantRC(t, err, 0)
 	r.close(stranger, s, 0)
@@ -305,7 +305,7 @@ func TestAlterRefusals(t *testing.T) {
 
 // A subscription with SubExpiry ends by itself, also while it is held.
 func TestSubscriptionExpiry(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	expiry := func(sd *mqi.SD) { sd.SubExpiry = 25 }
 	q, s := r.managed(r.c, "e", durable, named("E"), expiry)
 	r.managed(r.c, "e", 0, expiry)
@@ -330,7 +330,7 @@ func TestSubscriptionExpiry(t *testing.T) {
 
 // MQSUBRQ and what a new subscription is sent.
 func TestRetainedDelivery(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q, s := r.managed(r.c, "r/#", mqi.MQSO_PUBLICATIONS_ON_REQUEST)
 	sro := mqi.DefaultSRO()
 	wantRC(t, r.c.SubRequest(bg, s, mqi.MQSR_ACTION_PUBLICATION, &sro), mqi.MQRC_NO_RETAINED_MSG)
@@ -389,7 +389,7 @@ func sorted(s string) string {
 // Commands on subscriptions of applications: shown, altered, not deleted while they are held, never stored when they are
 // nondurable.
 func TestCommandsOnAPISubs(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	_, s := r.managed(r.c, "api", 0)
 	id := r.field("DISPLAY SUB(*) WHERE(SUBTYPE EQ API)", "SUBID")
 	if got := r.show("DISPLAY SUB SUBID(" + id + ") TOPICSTR"); len(got) != 1 || !strings.Contains(got[0], id) {

@@ -17,7 +17,7 @@ import (
 // BenchmarkPublishBesideUnused takes the time.)
 func TestAcceptance000ManyTopics(t *testing.T) {
 	testtier.Long(t)
-	r := newPSRig(t)
+	r := newRig(t, started)
 	q, _ := r.managed(r.c, "one/topic", 0)
 	h := r.openTopic(r.c, "one/topic")
 	publish := func() float64 {

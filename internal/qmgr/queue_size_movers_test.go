@@ -23,29 +23,28 @@ func TestInitiationQueueAtMAXFSIZEPostponesTheTrigger(t *testing.T) {
 }
 
 func TestDelayTreatsMAXFSIZEAsAFullQueue(t *testing.T) {
-	ps := newPSRig(t)
-	r := &rig{t: t, m: ps.m, c: ps.c}
+	r := newRig(t, started)
 	for _, queue := range []string{"Q", "X"} {
-		ps.ok("DEFINE QLOCAL(" + queue + ") MAXFSIZE(20)")
+		r.ok("DEFINE QLOCAL(" + queue + ") MAXFSIZE(20)")
 		r.fillMegabytes(queue, 20)
 	}
-	ps.ok("ALTER QLOCAL(X) USAGE(XMITQ) FORCE")
-	ps.ok("DEFINE QREMOTE(R) RNAME(FAR) RQMNAME(X)")
-	ps.ok("DEFINE QLOCAL(DLQ)")
-	ps.ok("ALTER QMGR DEADQ(DLQ)")
+	r.ok("ALTER QLOCAL(X) USAGE(XMITQ) FORCE")
+	r.ok("DEFINE QREMOTE(R) RNAME(FAR) RQMNAME(X)")
+	r.ok("DEFINE QLOCAL(DLQ)")
+	r.ok("ALTER QMGR DEADQ(DLQ)")
 	for _, queue := range []string{"R", "Q"} {
 		_, err := tryDelayed(r.c, openFor(t, r.c, queue, mqi.MQOO_OUTPUT), 1000, "delayed", 0)
 		wantRC(t, err, 0)
 	}
-	ps.advance(2 * time.Second)
-	ps.ok("ALTER QLOCAL(X) MAXFSIZE(21)")
-	ps.advance(2 * time.Second)
+	r.advance(2 * time.Second)
+	r.ok("ALTER QLOCAL(X) MAXFSIZE(21)")
+	r.advance(2 * time.Second)
 	eventually(t, "the message that waited for the transmission queue", func() bool { return r.depth("X") == 21 })
 	eventually(t, "the end of the wait for Q", func() bool {
-		ps.advance(time.Second)
+		r.advance(time.Second)
 		return r.depth("DLQ") > 0
 	})
-	body, md := ps.arrives(r.c, openFor(t, r.c, "DLQ", inOut))
+	body, md := r.arrives(r.c, openFor(t, r.c, "DLQ", inOut))
 	header, _, err := mqi.ParseDLH([]byte(body), mqi.Coding{Encoding: md.Encoding, CCSID: 1208})
 	if err != nil || header.Reason != mqi.MQRC_Q_SPACE_NOT_AVAILABLE || header.DestQName != "Q" {
 		t.Errorf("dead letter %+v, %v", header, err)

@@ -28,13 +28,12 @@ func (r *rig) wantSize(queue, want string) {
 }
 
 func TestMAXFSIZERefusesEveryKindOfPut(t *testing.T) {
-	ps := newPSRig(t)
-	r := &rig{t: t, m: ps.m, c: ps.c}
-	ps.ok("DEFINE QLOCAL(Q) MAXFSIZE(20)")
-	ps.ok("DEFINE QLOCAL(STREAMED) STREAMQ(Q) STRMQOS(MUSTDUP)")
-	ps.ok("DEFINE TOPIC(T) TOPICSTR('t') USEDLQ(NO)")
-	ps.ok("DEFINE QALIAS(PUBLISHED) TARGTYPE(TOPIC) TARGET(T)")
-	ps.ok("DEFINE SUB(S) TOPICSTR('t') DEST(Q)")
+	r := newRig(t, started)
+	r.ok("DEFINE QLOCAL(Q) MAXFSIZE(20)")
+	r.ok("DEFINE QLOCAL(STREAMED) STREAMQ(Q) STRMQOS(MUSTDUP)")
+	r.ok("DEFINE TOPIC(T) TOPICSTR('t') USEDLQ(NO)")
+	r.ok("DEFINE QALIAS(PUBLISHED) TARGTYPE(TOPIC) TARGET(T)")
+	r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(Q)")
 	r.fillMegabytes("Q", 20)
 	for name, want := range map[string]mqi.RC{
 		"Q": mqi.MQRC_Q_SPACE_NOT_AVAILABLE, "STREAMED": mqi.MQRC_Q_SPACE_NOT_AVAILABLE, "PUBLISHED": mqi.MQRC_PUBLICATION_FAILURE,
@@ -68,7 +67,7 @@ func TestMAXFSIZECountsUncommittedGetsEvenForAWaitingGetter(t *testing.T) {
 }
 
 func TestQueueOverMAXFSIZEKeepsItsMessagesAndWarns(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q", "DEFPSIST", "YES")
 	r.putWithProp(r.fillMegabytes("Q", 20), "long", strings.Repeat("x", megabyte))
 	r.alter(ClassQueue, "Q", "MAXFSIZE", "20")

@@ -6,28 +6,19 @@ import (
 	"os"
 	"testing"
 	"time"
-
-	"github.com/rs/zerolog"
-
-	"github.com/qmgrd/qmgrd/internal/base/clock"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // openReleased opens a copy of a data directory that the first release wrote (testdata/upgrade).
-func openReleased(t *testing.T, name string) *psRig {
+func openReleased(t *testing.T, name string) *rig {
 	t.Helper()
 	archive, err := zip.OpenReader("../../testdata/upgrade/format2.zip")
 	wantRC(t, err, 0)
 	defer archive.Close()
 	files, err := fs.Sub(archive, name)
 	wantRC(t, err, 0)
-	dir, log := t.TempDir(), zerolog.Nop()
+	dir := t.TempDir()
 	wantRC(t, os.CopyFS(dir, files), 0)
-	r := &psRig{dir: dir, objRig: &objRig{t: t, st: openTestStore(t, dir), clk: clock.NewFake(testTime)}}
-	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
-	r.opt = Options{Name: "QM1", Components: AdminCommands, Store: r.st, Clock: r.clk, Log: &log, User: "root"}
-	r.objRig.open()
-	r.c = r.connect("app")
+	r := newRig(t, started, fromFiles(dir))
 	return r
 }
 

@@ -23,7 +23,7 @@ import (
 
 // topicTwin is one of two queue managers that are given the same calls. Only one has fast paths.
 type topicTwin struct {
-	*psRig
+	*rig
 	publisher *Conn
 	mqtt      *TopicClient
 	lastKind  string
@@ -33,10 +33,8 @@ type topicTwin struct {
 	seen      []string // everything that applications and operators have seen
 }
 
-func newTopicTwin(t *testing.T, fast bool) *topicTwin {
-	defer func(was bool) { tuningOff = was }(tuningOff)
-	tuningOff = !fast
-	w := &topicTwin{psRig: newPSRig(t), ids: map[mqi.ID]int{}}
+func newTopicTwin(t *testing.T, options ...rigOption) *topicTwin {
+	w := &topicTwin{rig: newRig(t, append(options, started)...), ids: map[mqi.ID]int{}}
 	for _, command := range []string{"ALTER QMGR STATMQI(ON) MAXMSGL(32768)", "DEFINE QLOCAL(OUT)", "DEFINE QLOCAL(R)",
 		"DEFINE TOPIC(A) TOPICSTR('a')", "DEFINE TOPIC(AB) TOPICSTR('a/b')", "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('pub') AUTHADD(CONNECT)",
 		"SET AUTHREC PROFILE(A) OBJTYPE(TOPIC) PRINCIPAL('pub') AUTHADD(PUB)"} {
@@ -193,7 +191,7 @@ func (w *topicTwin) play(seed uint64) {
 	w.asyncStatus()
 	w.look()
 	w.m.statistics.EndInterval()
-	w.see(w.curDepth(statistics.StatisticsQueue), w.curDepth("SYSTEM.ADMIN.QMGR.EVENT"), w.curDepth("R"))
+	w.see(w.depth(statistics.StatisticsQueue), w.depth("SYSTEM.ADMIN.QMGR.EVENT"), w.depth("R"))
 }
 
 func TestFastPathsOfTopicsChangeNoResult(t *testing.T) {
@@ -205,7 +203,7 @@ func TestFastPathsOfTopicsChangeNoResult(t *testing.T) {
 }
 
 func compareTopicTwins(t *testing.T, seed uint64) {
-	fast, slow := newTopicTwin(t, true), newTopicTwin(t, false)
+	fast, slow := newTopicTwin(t), newTopicTwin(t, plain)
 	fast.play(seed)
 	slow.play(seed)
 	if diff := cmp.Diff(slow.seen, fast.seen); diff != "" {
@@ -223,7 +221,7 @@ func TestRetainedCopiesInTheStoreGoWithAFailedSubscription(t *testing.T) {
 	const n = 8 * storeEarlyFrom
 	for _, class := range []string{"NORMAL", "HIGH"} {
 		for _, persistent := range []int{-1, n / 2} {
-			r := newPSBoltRig(t)
+			r := newRig(t, started, onDisk)
 			var want []string
 			for i := range n {
 				want = append(want, fmt.Sprintf("%05d", i))
@@ -237,7 +235,7 @@ func TestRetainedCopiesInTheStoreGoWithAFailedSubscription(t *testing.T) {
 			const define = "DEFINE SUB(S) TOPICSTR('t/#') DEST(OUT) PSPROP(NONE)"
 			before := r.st.Stats().MemoryMessages // events
 			failed := r.cmd(define).Failed()
-			if stored := r.st.Stats().MemoryMessages - before; !failed || stored != 0 || r.curDepth("OUT") != 0 {
+			if stored := r.st.Stats().MemoryMessages - before; !failed || stored != 0 || r.depth("OUT") != 0 {
 				t.Fatalf("%s: failed is %v, and %d messages are left in the store", class, failed, stored)
 			}
 			r.ok(fmt.Sprintf("ALTER QLOCAL(OUT) MAXDEPTH(%d)", n))
@@ -249,8 +247,8 @@ func TestRetainedCopiesInTheStoreGoWithAFailedSubscription(t *testing.T) {
 			r.ok("DELETE SUB(S)")
 			r.ok(fmt.Sprintf("ALTER QLOCAL(OUT) MAXDEPTH(%d)", n-1))
 			failed = r.cmd(define).Failed()
-			if r.restart(store.Immediate); !failed || r.curDepth("OUT") != 0 {
-				t.Errorf("%s: failed is %v, and %d messages are left after a restart", class, failed, r.curDepth("OUT"))
+			if r.restart(store.Immediate); !failed || r.depth("OUT") != 0 {
+				t.Errorf("%s: failed is %v, and %d messages are left after a restart", class, failed, r.depth("OUT"))
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func (r *rig) openReplicated(replication Replication) {
 	r.t.Helper()
 	options := r.m.opt
 	r.end(store.Immediate)
-	options.Store, options.Replication = r.openBolt(), replication
+	options.Store, options.Replication = r.openStore(), replication
 	var err error
 	if r.m, err = Open(options); err != nil {
 		r.t.Fatal(err)
@@ -27,7 +27,7 @@ func (r *rig) openReplicated(replication Replication) {
 
 func TestNothingIsServedWithoutTheLease(t *testing.T) {
 	var lost atomic.Bool
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	r.openReplicated(Replication{Lease: func() bool { return !lost.Load() }})
 	_, err := r.putBy("Q", "served")
@@ -43,7 +43,7 @@ func TestNothingIsServedWithoutTheLease(t *testing.T) {
 }
 
 func TestIdentifiersCountFromTheEpoch(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	epoch := r.clk.Now().Add(time.Hour).Truncate(time.Second)
 	r.openReplicated(Replication{Epoch: epoch})
 	if id := r.m.newID("AMQ "); int64(binary.BigEndian.Uint32(id[16:])) != epoch.Unix() {

@@ -28,7 +28,7 @@ func (d stalledDirectory) FindQuickly(string) (auth.Entry, error) {
 func (d stalledDirectory) Directory(*Def) (auth.UserDirectory, error) { return d, nil }
 func (stalledDirectory) Tokens() auth.TokenVerifier                   { return nil }
 
-func stallDirectory(t *testing.T, r *psRig) {
+func stallDirectory(t *testing.T, r *rig) {
 	r.ok("DEFINE AUTHINFO(LDAP) AUTHTYPE(IDPWLDAP) CONNAME('localhost') SHORTUSR('uid') BASEDNU('dc=x') AUTHORMD(SEARCHUSR) FINDGRP('memberOf')")
 	r.ok("ALTER QMGR CONNAUTH(LDAP)")
 	r.m.opt.Identities = stalledDirectory{ended: t.Context().Done()}
@@ -37,7 +37,7 @@ func stallDirectory(t *testing.T, r *psRig) {
 }
 
 func TestDelayedPublicationDoesNotWaitForTheDirectory(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(REPORTS)")
 	r.ok("SET AUTHREC OBJTYPE(QUEUE) PROFILE(REPORTS) PRINCIPAL('clerk') AUTHADD(PUT)")
 	q, _ := r.managed(r.c, "t/a", 0)
@@ -57,7 +57,7 @@ func TestDelayedPublicationDoesNotWaitForTheDirectory(t *testing.T) {
 }
 
 func TestOwnRecordsNeedNoLookup(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(ORDERS)")
 	r.ok("DEFINE QLOCAL(FAR) USAGE(XMITQ)")
 	r.ok("SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('clerk') AUTHADD(PUT)")
@@ -73,7 +73,7 @@ func TestOwnRecordsNeedNoLookup(t *testing.T) {
 }
 
 func TestDelayedMessageThatBecomesAPublicationIsChecked(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(REPORTS)")
 	r.ok("DEFINE QLOCAL(NEWS)")
 	r.ok("DEFINE TOPIC(NEWS) TOPICSTR('t/a')")

@@ -34,7 +34,7 @@ func TestResetEndsGlobalUnitsOfWork(t *testing.T) {
 }
 
 func TestResetDiscardsDelayedMessages(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	h := openFor(t, r.c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
 	_, err := tryDelayed(r.c, h, 1000, "old", 0)

@@ -19,11 +19,11 @@ import (
 
 // till is a durable subscription to p/# whose queue takes four messages.
 type till struct {
-	*psRig
+	*rig
 }
 
 func newTill(t *testing.T, commands ...string) till {
-	r := till{newPSBoltRig(t)}
+	r := till{newRig(t, started, onDisk)}
 	r.ok("DEFINE QLOCAL(TILL) MAXDEPTH(4)")
 	r.ok("DEFINE QLOCAL(DLQ)")
 	r.ok("DEFINE SUB(TILL) TOPICSTR('p/#') DEST(TILL)")
@@ -191,7 +191,7 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.expect("1 2 3 4")
 			r.retain("p/a", "6")
 			r.expect("6")
-			publisher := r.connect("publisher")
+			publisher := r.connectAs("publisher")
 			wantRC(t, tryPub(publisher, "p/a", "7", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT), 0)
 			r.retry(1, "TILL")
 			r.expect("5")
@@ -247,7 +247,7 @@ func TestValuesOfASlowSubscriberNeverGoBackwards(t *testing.T) {
 	var retained, last [topics]int
 	workers.Go(func() {
 		defer published.Store(true)
-		random, publisher := rand.New(rand.NewPCG(1, 2)), r.connect("publisher")
+		random, publisher := rand.New(rand.NewPCG(1, 2)), r.connectAs("publisher")
 		for value := 1; value <= units; value++ {
 			topic, syncpoint := random.IntN(topics), []int32{0, mqi.MQPMO_SYNCPOINT}[random.IntN(2)]
 			err := tryPub(publisher, fmt.Sprint("p/", topic), strconv.Itoa(value*topics+topic), mqi.MQPMO_RETAIN|syncpoint)

@@ -55,7 +55,7 @@ func sweepAll(t *testing.T, m *Manager) {
 // A clear of many takes what fits, persistent or not, and leaves what was published after it.
 func TestClearManyRetained(t *testing.T) {
 	setClearOneByOne(t, 3)
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	for i := range 10 {
 		r.pub(fmt.Sprintf("a/%d", i), "p", mqi.MQPMO_RETAIN, persistent)
 		r.pub(fmt.Sprintf("a/m%d", i), "m", mqi.MQPMO_RETAIN)
@@ -76,7 +76,7 @@ func TestClearManyRetained(t *testing.T) {
 	}
 	check("after the clear", "new new, not persistent stays")
 	r.restart(store.Immediate)
-	r.c = r.connect("app")
+	r.c = r.connectAs("app")
 	check("after a restart", "new stays")
 	sweepAll(t, r.m)
 	if got := inTable(t, r.m); !slices.Equal(got, []string{"ta/3", "tb/1"}) {
@@ -189,7 +189,7 @@ func (r *crashRun) retained(m *Manager, topics int) string {
 // The command counts first, but publications can arrive between that and their removal.
 func TestClearRetainedStopsAtItsLimit(t *testing.T) {
 	setClearOneByOne(t, 3)
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	for i := range 10 {
 		r.pub(fmt.Sprintf("a/%d", i), "p", mqi.MQPMO_RETAIN, persistent)
 	}

@@ -13,8 +13,8 @@ import (
 func TestSubscriptionGetsEachConcurrentRetainedPublicationOnce(t *testing.T) {
 	for name, syncpoint := range map[string]int32{"at once": mqi.MQPMO_NO_SYNCPOINT, "under syncpoint": mqi.MQPMO_SYNCPOINT} {
 		t.Run(name, func(t *testing.T) {
-			r := newPSRig(t)
-			publisher := r.connect("publisher")
+			r := newRig(t, started)
+			publisher := r.connectAs("publisher")
 			var want []string
 			for i := range 40 {
 				want = append(want, fmt.Sprintf("%02d", i))
@@ -34,7 +34,7 @@ func TestSubscriptionGetsEachConcurrentRetainedPublicationOnce(t *testing.T) {
 					}
 				})
 				<-started
-				subscriber := r.connect("subscriber")
+				subscriber := r.connectAs("subscriber")
 				q, _ := r.managed(subscriber, fmt.Sprint(round, "/#"), 0)
 				publishing.Wait()
 				got := strings.Fields(r.all(subscriber, q))

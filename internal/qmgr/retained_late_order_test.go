@@ -4,13 +4,12 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // The second put makes the late copies of the first for DURING too, but its own change has not seen that subscription.
 func TestLateCopiesStayInOrderForASubscriptionCreatedDuringAPut(t *testing.T) {
 	r, clk := newHookedRig(t, "occasion.recipients")
-	publisher := r.connect("publisher")
+	publisher := r.connectAs("publisher")
 	wantRC(t, tryPub(publisher, "gate", "1", retainInWork, persistent), 0)
 	r.subscriber("BETWEEN", "gate", "", "")
 	clk.hook.Store(new(func() { r.subscriber("DURING", "gate", "", "") }))
@@ -24,26 +23,11 @@ func TestLateCopiesStayInOrderForASubscriptionCreatedDuringAPut(t *testing.T) {
 	r.wantMessages("DURING", "1 2 3")
 }
 
-// newRestartableHookedRig is newHookedRig on a store that outlasts a restart.
-func newRestartableHookedRig(t *testing.T, within string) (*psRig, *hookClock) {
-	dir := t.TempDir()
-	opened := false
-	var r *psRig
-	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // after the rig's own
-	r, clk := newHookedRig(t, within, func(o *Options) {
-		if !opened { // the restart opens its own
-			o.Store, opened = openTestStore(t, dir), true
-		}
-	})
-	r.dir = dir
-	return r, clk
-}
-
 // SLOW has its SUBID before the put, and enters the topic tree after it. FAST may pass it.
 func TestAPutDuringTheCreationOfASubscriptionReachesItAfterARestart(t *testing.T) {
 	for name, overtaken := range map[string]bool{"alone": false, "overtaken": true} {
 		t.Run(name, func(t *testing.T) {
-			r, clk := newRestartableHookedRig(t, "expiryOf")
+			r, clk := newHookedRig(t, "expiryOf", onDisk)
 			r.inRecoveredBranch(func(c *Conn) {
 				clk.hook.Store(new(func() {
 					if overtaken {
@@ -67,7 +51,7 @@ func TestAPutDuringTheCreationOfASubscriptionReachesItAfterARestart(t *testing.T
 // A subscription that another has passed gets a new SUBID, which must be its only one.
 func TestAnOvertakenSubscriptionHasOneIdentifier(t *testing.T) {
 	r, clk := newHookedRig(t, "addManagedQueue")
-	other := r.connect("other")
+	other := r.connectAs("other")
 	clk.hook.Store(new(func() { r.managed(other, "gate", 0) }))
 	sd := mqi.DefaultSD()
 	sd.Options, sd.SubName, sd.ObjectString = mqi.MQSO_CREATE|mqi.MQSO_MANAGED|mqi.MQSO_DURABLE, "SLOW", "gate"
@@ -97,7 +81,7 @@ func TestAnOvertakenSubscriptionHasOneIdentifier(t *testing.T) {
 
 // The branch's record must not count DURING among the subscriptions that have their copies.
 func TestASubscriptionCreatedDuringAPutIsStillLateAfterARestart(t *testing.T) {
-	r, clk := newRestartableHookedRig(t, "occasion.recipients")
+	r, clk := newHookedRig(t, "occasion.recipients", onDisk)
 	r.inRecoveredBranch(func(c *Conn) {
 		wantRC(t, tryPub(c, "gate/a", "1", retainInWork, persistent), 0)
 		r.subscriber("BETWEEN", "gate/#", "", "")
@@ -113,21 +97,21 @@ func TestASubscriptionCreatedDuringAPutIsStillLateAfterARestart(t *testing.T) {
 
 // An MQTT client's empty retained message is put, and then committed alone.
 func TestALateSubscriberDoesNotEndWithAClearedValue(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	device, err := r.m.subs.ConnectTopicClient(bg, admin, ConnectOptions{ApplName: "device"})
 	wantRC(t, err, 0)
 	r.pub("gate", "open", mqi.MQPMO_RETAIN, persistent)
 	wantRC(t, device.Publish(bg, nil, &TopicMessage{Topic: "gate", Expiry: mqi.MQEI_UNLIMITED, Persistent: true, Retain: true}, true), 0)
 	r.subscriber("LATE", "gate", "", "")
 	wantRC(t, device.Commit(bg), 0)
-	if retained, depth := r.m.subs.tree.RetainedCount(), r.curDepth("LATE"); retained != 0 || depth != 2 {
+	if retained, depth := r.m.subs.tree.RetainedCount(), r.depth("LATE"); retained != 0 || depth != 2 {
 		t.Errorf("%d retained publications, and LATE has %d messages; want 0, and the old value followed by the empty one", retained, depth)
 	}
 }
 
 func TestLateCopiesStayInOrderInAUnitThatSpansAReset(t *testing.T) {
-	r := newPSRig(t)
-	publisher := r.connect("publisher")
+	r := newRig(t, started)
+	publisher := r.connectAs("publisher")
 	wantRC(t, tryPub(publisher, "gate", "stale", retainInWork, persistent), 0)
 	wantRC(t, Reset(r.m), 0)
 	wantRC(t, tryPub(publisher, "gate", "1", retainInWork, persistent), 0)

@@ -12,13 +12,13 @@ import (
 const retainInWork = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_RETAIN
 
 // subscriber defines a subscription and a queue of the same name.
-func (r *psRig) subscriber(name, topic, queueAttributes, subAttributes string) {
+func (r *rig) subscriber(name, topic, queueAttributes, subAttributes string) {
 	r.t.Helper()
 	r.ok(fmt.Sprintf("DEFINE QLOCAL(%s) %s", name, queueAttributes))
 	r.ok(fmt.Sprintf("DEFINE SUB(%s) TOPICSTR('%s') DEST(%[1]s) %[3]s", name, topic, subAttributes))
 }
 
-func (r *psRig) wantMessages(queue, want string) {
+func (r *rig) wantMessages(queue, want string) {
 	r.t.Helper()
 	if got := r.all(r.c, openFor(r.t, r.c, queue, mqi.MQOO_INPUT_SHARED)); got != want {
 		r.t.Errorf("%s has %q, want %q", queue, got, want)
@@ -26,23 +26,23 @@ func (r *psRig) wantMessages(queue, want string) {
 }
 
 // inRecoveredBranch runs work in an XA branch, prepares that, and commits it after a restart.
-func (r *psRig) inRecoveredBranch(work func(*Conn)) {
+func (r *rig) inRecoveredBranch(work func(*Conn)) {
 	r.t.Helper()
-	c := r.connect("app")
+	c := r.connectAs("app")
 	wantXA(r.t, c.XAOpen(bg, ""), XAOK)
 	wantXA(r.t, c.XAStart(bg, xid("1"), TMNoFlags), XAOK)
 	work(c)
 	wantXA(r.t, c.XAEnd(bg, xid("1"), TMSuccess), XAOK)
 	wantXA(r.t, c.XAPrepare(bg, xid("1")), XAOK)
 	r.restart(store.Preempt)
-	c = r.connect("app")
+	c = r.connectAs("app")
 	wantXA(r.t, c.XAOpen(bg, ""), XAOK)
 	wantXA(r.t, c.XACommit(bg, xid("1"), TMNoFlags), XAOK)
 }
 
 func TestALateInterceptorGetsNoCopy(t *testing.T) {
-	r := newPSRig(t)
-	publisher := r.connect("publisher")
+	r := newRig(t, started)
+	publisher := r.connectAs("publisher")
 	r.subscriber("EARLY", "fx/#", "", "")
 	wantRC(t, tryPub(publisher, "fx/1", "1", retainInWork, persistent), 0)
 	r.subscriber("INTERCEPTOR", "fx/#", "", "SUBLEVEL(5)")
@@ -56,8 +56,8 @@ func TestALateInterceptorGetsNoCopy(t *testing.T) {
 }
 
 func TestAnInterceptedPublicationHasNoLateCopies(t *testing.T) {
-	r := newPSRig(t)
-	publisher := r.connect("publisher")
+	r := newRig(t, started)
+	publisher := r.connectAs("publisher")
 	r.subscriber("INTERCEPTOR", "fx/#", "", "SUBLEVEL(5)")
 	wantRC(t, tryPub(publisher, "fx/1", "1", retainInWork, persistent), 0)
 	r.subscriber("LATE", "fx/#", "", "")
@@ -67,10 +67,10 @@ func TestAnInterceptedPublicationHasNoLateCopies(t *testing.T) {
 }
 
 func TestARequiredLateCopyFailsTheWholeCommit(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
 	r.subscriber("EARLY", "fx/#", "", "")
-	publisher := r.connect("publisher")
+	publisher := r.connectAs("publisher")
 	publish := func() {
 		for _, n := range []string{"1", "2", "3", "4"} {
 			wantRC(t, tryPub(publisher, "fx/"+n, n, retainInWork, persistent), 0)
@@ -79,7 +79,7 @@ func TestARequiredLateCopyFailsTheWholeCommit(t *testing.T) {
 	publish()
 	r.subscriber("LATE", "fx/#", "MAXDEPTH(2)", "")
 	wantRC(t, publisher.Commit(bg), mqi.MQRC_BACKED_OUT)
-	if early, late, retained := r.curDepth("EARLY"), r.curDepth("LATE"), r.m.subs.tree.RetainedCount(); early+late+retained != 0 {
+	if early, late, retained := r.depth("EARLY"), r.depth("LATE"), r.m.subs.tree.RetainedCount(); early+late+retained != 0 {
 		t.Errorf("%d and %d copies, and %d retained publications are left", early, late, retained)
 	}
 	r.ok("ALTER QLOCAL(LATE) MAXDEPTH(4)")
@@ -91,7 +91,7 @@ func TestARequiredLateCopyFailsTheWholeCommit(t *testing.T) {
 
 func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
 	for deadq, want := range map[string]string{"DLQ": "1 dead, 0 kept", "' '": "0 dead, 1 kept"} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		r.ok("DEFINE QLOCAL(DLQ)")
 		r.ok("ALTER QMGR DEADQ(" + deadq + ")")
 		r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
@@ -99,14 +99,14 @@ func TestARequiredLateCopyOfARecoveredBranch(t *testing.T) {
 			wantRC(t, tryPub(c, "fx", "1", retainInWork, persistent), 0)
 			r.subscriber("LATE", "fx", "MAXDEPTH(0)", "")
 		})
-		if got := fmt.Sprintf("%d dead, %d kept", r.curDepth("DLQ"), r.curDepth(LastResortQueue)); got != want {
+		if got := fmt.Sprintf("%d dead, %d kept", r.depth("DLQ"), r.depth(LastResortQueue)); got != want {
 			t.Errorf("DEADQ(%s): %s, want %s", deadq, got, want)
 		}
 	}
 }
 
 func TestALateCopyPrecedesANewerPublication(t *testing.T) {
-	work := func(r *psRig, c *Conn, options int32) {
+	work := func(r *rig, c *Conn, options int32) {
 		wantRC(t, tryPub(c, "gate/1", "open", retainInWork, persistent), 0)
 		wantRC(t, tryPub(c, "gate/2", "other", retainInWork, persistent), 0)
 		r.subscriber("BETWEEN", "gate/#", "", "")
@@ -114,14 +114,14 @@ func TestALateCopyPrecedesANewerPublication(t *testing.T) {
 		r.subscriber("AFTER", "gate/#", "", "")
 	}
 	for options, after := range map[int32]string{retainInWork: "open other shut", mqi.MQPMO_SYNCPOINT: "open other"} {
-		r := newPSRig(t)
-		publisher := r.connect("publisher")
+		r := newRig(t, started)
+		publisher := r.connectAs("publisher")
 		work(r, publisher, options)
 		wantRC(t, publisher.Commit(bg), 0)
 		r.wantMessages("BETWEEN", "open other shut")
 		r.wantMessages("AFTER", after)
 
-		r = newPSBoltRig(t)
+		r = newRig(t, started, onDisk)
 		r.inRecoveredBranch(func(c *Conn) { work(r, c, options) })
 		r.wantMessages("BETWEEN", "open other shut")
 		r.wantMessages("AFTER", after)
@@ -129,9 +129,9 @@ func TestALateCopyPrecedesANewerPublication(t *testing.T) {
 }
 
 func TestAPutFailsForARequiredLateCopy(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(FX) TOPICSTR('fx') PMSGDLV(ALL) USEDLQ(NO)")
-	publisher := r.connect("publisher")
+	publisher := r.connectAs("publisher")
 	wantRC(t, tryPub(publisher, "fx", "1", retainInWork, persistent), 0)
 	wantRC(t, tryPub(publisher, "fx", "2", retainInWork, persistent), 0)
 	r.subscriber("LARGE", "fx", "", "")
@@ -146,10 +146,10 @@ func TestAPutFailsForARequiredLateCopy(t *testing.T) {
 
 // With other queue managers, the later put stays retained, whichever commits last.
 func TestAReplacedPublicationHasNoLateCopies(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.m.opt.Distributor = &forwarder{on: true}
 	r.ok("DEFINE QLOCAL(" + PublicationQueue + ") REPLACE")
-	publisher := r.connect("publisher")
+	publisher := r.connectAs("publisher")
 	wantRC(t, tryPub(publisher, "k", "old", retainInWork, persistent), 0)
 	r.pub("k", "new", mqi.MQPMO_RETAIN, persistent)
 	r.subscriber("LATE", "k", "", "")
@@ -162,7 +162,7 @@ func TestAReplacedPublicationHasNoLateCopies(t *testing.T) {
 // The record of prepared work cannot say which late copies are among its puts, so none may be.
 func TestALateCopyIsNotRepeatedAfterTheRestartOfAGroupMember(t *testing.T) {
 	dir := t.TempDir()
-	r := newUnitRig(t, true, func(o *Options) { o.Store = openTestStore(t, dir) })
+	r := newUnitRig(t, inGroup, inDirectory(dir))
 	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
 	r.dir = dir
 	r.get("SHARED")
@@ -176,8 +176,8 @@ func TestALateCopyIsNotRepeatedAfterTheRestartOfAGroupMember(t *testing.T) {
 }
 
 func TestAPublicationFromBeforeAResetHasNoLateCopies(t *testing.T) {
-	r := newPSRig(t)
-	publisher := r.connect("publisher")
+	r := newRig(t, started)
+	publisher := r.connectAs("publisher")
 	wantRC(t, tryPub(publisher, "fx", "stale", retainInWork, persistent), 0)
 	wantRC(t, Reset(r.m), 0)
 	r.subscriber("LATE", "fx", "", "")
@@ -186,7 +186,7 @@ func TestAPublicationFromBeforeAResetHasNoLateCopies(t *testing.T) {
 }
 
 func TestAPanicInALateCopyLeavesNothingHidden(t *testing.T) {
-	r := newUnitRig(t, false)
+	r := newUnitRig(t)
 	r.put(r.c, "IN", "request", 0)
 	r.get("IN")
 	r.put(r.app, "OUT", "reply", syncPut)

@@ -13,11 +13,9 @@ import (
 // A retained publication in memory overtakes one that was submitted before it and waits for the disk with its unit: what came later
 // stays, in the topic tree too, when the other one's unit is through.
 func TestRetainedOvertakes(t *testing.T) {
-	o, st := slowRig(t)
-	r := &psRig{objRig: o}
-	r.c = r.connect("app")
+	r, st := slowRig(t)
 	r.ok("DEFINE QLOCAL(Q)")
-	first, second := r.connect("first"), r.connect("second")
+	first, second := r.connectAs("first"), r.connectAs("second")
 	wantRC(t, tryPub(first, "T", "earlier", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT), 0)
 	h := openFor(t, first, "Q", mqi.MQOO_OUTPUT)
 	_, err := tryPut(first, h, "beside", mqi.MQPMO_SYNCPOINT, persistent)
@@ -43,10 +41,8 @@ func TestRetainedOvertakes(t *testing.T) {
 // own, and too early to be found.
 func TestNewSubscriptionWaitsForRetained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o, st := slowRig(t)
-		r := &psRig{objRig: o}
-		r.c = r.connect("app")
-		first := r.connect("first")
+		r, st := slowRig(t)
+		first := r.connectAs("first")
 		hold := make(chan struct{})
 		st.set(hold, nil)
 		done := make(chan error, 1)
@@ -105,7 +101,7 @@ func TestRefusedRetained(t *testing.T) {
 // subscription knows what reaches it by itself.
 func TestReadKnowsNewerNumber(t *testing.T) {
 	for _, pers := range [][2]int32{{0, 0}, {1, 1}, {0, 1}, {1, 0}} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		put := func(text string, pers int32) pubsub.RetainedAt {
 			r.pub("T", text, mqi.MQPMO_RETAIN, func(md *mqi.MD) { md.Persistence = pers })
 			at, _ := r.m.subs.tree.Retained("T")

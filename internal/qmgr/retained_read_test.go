@@ -3,7 +3,6 @@ package qmgr
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 
@@ -31,16 +30,10 @@ func (b *nthRead) GetMany(t store.Table, keys [][]byte, fn func(int, []byte) err
 }
 
 // nthReadRig has n topics with a retained publication each.
-func nthReadRig(t *testing.T, n int) (*psRig, *nthRead) {
+func nthReadRig(t *testing.T, n int) (*rig, *nthRead) {
 	t.Helper()
 	b := &nthRead{}
-	r := &psRig{dir: filepath.Join(t.TempDir(), "QM1")}
-	t.Cleanup(func() { _ = b.Close(store.Preempt, nil) })
-	r.objRig = newObjRig(t, func(o *Options) {
-		b.Store = openTestStore(t, r.dir)
-		o.Store = b
-	})
-	r.c = r.connect("app")
+	r := newRig(t, started, onDisk, with(func(o *Options) { b.Store, o.Store = o.Store, b }))
 	for i := range n {
 		r.pub(fmt.Sprintf("many/%d", i), "x", mqi.MQPMO_RETAIN, persistent)
 	}
@@ -70,7 +63,7 @@ func TestRetainedReadPanics(t *testing.T) {
 					t.Errorf("part %d: panicked %v", at, p)
 				}
 			}()
-			c := r.connect("other")
+			c := r.connectAs("other")
 			_, _, err := c.Subscribe(bg, unpagedSD(), 0)
 			t.Errorf("part %d: no panic, %v", at, err)
 		})

@@ -1,7 +1,6 @@
 package qmgr
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	goruntime "runtime"
@@ -11,8 +10,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
@@ -27,23 +24,21 @@ import (
 
 // savedRig is a queue manager on a simulated disk, and the model of its retained publications.
 type savedRig struct {
-	*psRig
+	*rig
 	power  *crashfs.FS
 	faults *errfs.FS
 	store  store.Options
-	log    bytes.Buffer
 	want   map[string]string
 }
 
 func newSavedRig(t *testing.T, spillAll bool) *savedRig {
-	r := &savedRig{psRig: &psRig{}, power: crashfs.New(t.TempDir()), want: map[string]string{}}
+	r := &savedRig{power: crashfs.New(t.TempDir()), want: map[string]string{}}
 	r.faults = errfs.New(r.power)
 	r.store = store.Options{Dir: "/d/QM", FS: r.faults, SegmentSize: 256 << 10, Clock: clock.NewFake(testTime), SpillAll: spillAll}
 	st, err := store.Start(r.store)
 	wantRC(t, err, 0)
 	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
-	r.objRig = newObjRig(t, func(o *Options) { o.Store, o.Log = st, new(zerolog.New(zerolog.SyncWriter(&r.log))) })
-	r.c = r.connect("app")
+	r.rig = newRig(t, started, with(func(o *Options) { o.Store = st }))
 	r.ok("ALTER QLOCAL(" + RetainedQueue + ") NPMCLASS(HIGH)")
 	return r
 }
@@ -75,10 +70,7 @@ func (r *savedRig) tryStart() (err error) {
 	if r.m, err = Open(r.opt); err != nil {
 		return errors.Join(err, r.st.Close(store.Immediate, func(store.QID) bool { return true })) // as the daemon does
 	}
-	m := r.m
-	r.t.Cleanup(func() { m.cancel(); m.stopMessaging(); m.wg.Wait() })
-	wantRC(r.t, m.Start(bg), 0)
-	r.piped, r.c = NewScript(m, admin), r.connect("app")
+	r.adopt()
 	return nil
 }
 
@@ -213,7 +205,6 @@ func (r *savedRig) watchStash(stashed func(head, body []byte)) {
 	wantRC(r.t, err, 0)
 	r.st, r.opt.Store = st, &watchedStash{st, stashed}
 	r.open()
-	r.c = r.connect("app")
 }
 
 func TestRetainedPublicationsAreSavedInSmallParts(t *testing.T) {

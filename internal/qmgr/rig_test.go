@@ -13,7 +13,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
@@ -22,64 +24,180 @@ import (
 
 var bg = context.Background()
 
-// rig is a queue manager for tests: a clock that stands still, a store, and objects written straight into it.
+// rig is the queue manager of a test. Its clock stands still, and its store is in memory.
+//
+// Without options it has no objects and no background work, and tests add objects with define.
+// With started it is what crtmqm and strmqm give, and tests use MQSC.
 type rig struct {
 	t     testing.TB
-	dir   string // "" : memory store
+	opt   Options // of the next open
 	st    store.Store
 	clk   *clock.Fake
 	log   logBuffer
-	m     *Manager
+	ports *fakePorts
+	fault *faultStore // between the queue manager and st
+	group *fakeGroup  // nil unless inGroup
+
+	m     *Manager // nil after end
 	c     *Conn
-	fault *faultStore
+	piped mqsc.Executor // nil unless started
+
+	// The options set these.
+	started     bool
+	unconnected bool
+	exists      bool   // dir has a queue manager already
+	dir         string // blank for a store in memory
+	changes     []func(*Options)
 }
 
-func newRig(t testing.TB) *rig { return startRig(t, "") }
+type rigOption func(*rig)
 
-func newBoltRig(t testing.TB) *rig { return startRig(t, filepath.Join(t.TempDir(), "QM1")) }
+// started creates the default objects, and starts the components.
+func started(r *rig) { r.started = true }
 
-func startRig(t testing.TB, dir string) *rig {
-	r := &rig{t: t, dir: dir, clk: clock.NewFake(time.Date(2026, 3, 4, 5, 6, 7, 80e6, time.UTC))}
-	r.st = store.OpenMem()
-	if dir != "" {
-		r.st = r.openBolt()
+// unconnected leaves out the connection c, for a test that counts connections or quiesces the queue manager.
+func unconnected(r *rig) { r.unconnected = true }
+
+// onDisk gives the rig a store that outlasts a restart.
+func onDisk(r *rig) { r.dir = filepath.Join(r.t.TempDir(), "QM1") }
+
+// inDirectory is onDisk for a test that looks at the files.
+func inDirectory(dir string) rigOption { return func(r *rig) { r.dir = dir } }
+
+// fromFiles opens the queue manager that is in a directory.
+func fromFiles(dir string) rigOption { return func(r *rig) { r.dir, r.exists = dir, true } }
+
+// inGroup makes the queue manager the only member of a queue-sharing group.
+func inGroup(r *rig) {
+	r.group = newFakeGroup()
+	r.opt.Sharing = r.group
+}
+
+// plain turns off flow control, the fast paths and the store's wait for a group commit.
+func plain(r *rig) { r.opt.NoFlowControl, r.opt.NoFastPaths = true, true }
+
+// with changes the queue manager's options, after the rig has set them.
+func with(change func(*Options)) rigOption {
+	return func(r *rig) { r.changes = append(r.changes, change) }
+}
+
+// when applies an option only if a condition holds.
+func when(condition bool, option rigOption) rigOption {
+	if condition {
+		return option
 	}
-	var tx store.Tx
-	tx.Set(store.TableObjects, storeKey(ClassQmgr, objdef.QmgrName), r.newDef("QMGR", objdef.QmgrName).Encode(0))
-	if err := r.st.Commit(bg, &tx); err != nil {
-		t.Fatal(err)
+	return func(*rig) {}
+}
+
+func newRig(t testing.TB, options ...rigOption) *rig {
+	t.Helper()
+	r := &rig{t: t, ports: &fakePorts{}}
+	r.opt = Options{Name: "QM1", Components: AdminCommands, Log: new(zerolog.New(&r.log))}
+	for _, option := range options {
+		option(r)
+	}
+	if r.started {
+		r.clk = clock.NewFake(testTime)
+		r.opt.User, r.opt.Dir, r.opt.Version, r.opt.Listeners = admin.User, "/data/QM1", "test", r.ports
+	} else {
+		r.clk = clock.NewFake(time.Date(2026, 3, 4, 5, 6, 7, 80e6, time.UTC))
+		r.opt.User, r.opt.Trace = "app", &trace.Hub{}
+	}
+	r.opt.Clock, r.opt.Store = r.clk, r.openStore()
+	for _, change := range r.changes {
+		change(&r.opt)
+	}
+	r.st = r.opt.Store
+	if r.dir != "" {
+		t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // the queue manager's stop may have closed it
+	}
+	if !r.exists {
+		r.create()
 	}
 	r.open()
-	t.Cleanup(r.stop)
+	if !r.started {
+		t.Cleanup(r.stop)
+	}
 	return r
 }
 
-func (r *rig) openBolt() store.Store {
-	st, err := store.Start(testStoreOptions(r.dir))
+func (r *rig) check(err error) {
+	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
 	}
+}
+
+func (r *rig) create() {
+	r.t.Helper()
+	if r.started {
+		r.check(Create(r.opt))
+		return
+	}
+	var tx store.Tx
+	tx.Set(store.TableObjects, storeKey(ClassQmgr, objdef.QmgrName), r.newDef("QMGR", objdef.QmgrName).Encode(0))
+	r.check(r.st.Commit(bg, &tx))
+}
+
+// openStore opens the rig's files, or a new store in memory.
+func (r *rig) openStore() store.Store {
+	r.t.Helper()
+	if r.dir == "" {
+		return store.OpenMem()
+	}
+	o := store.Options{Dir: r.dir, FS: vfs.OS()}
+	if !r.opt.NoFlowControl {
+		o.JoinDelay = 200 * time.Microsecond
+	}
+	st, err := store.Start(o)
+	r.check(err)
 	return st
 }
 
+// open opens a new queue manager on r.opt.Store. It does not stop the last one.
 func (r *rig) open() {
 	r.t.Helper()
-	log := zerolog.New(&r.log)
-	r.fault = &faultStore{Store: r.st}
-	m, err := Open(tuned(Options{Trace: &trace.Hub{}, Name: "QM1", Components: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.m = m
-	r.c = r.connect()
+	o := r.opt
+	r.fault = &faultStore{Store: o.Store}
+	o.Store = r.fault
+	var err error
+	r.m, err = Open(o)
+	r.check(err)
+	r.adopt()
 }
 
+// adopt connects to r.m, which has just been opened, and starts it if the rig is a started one.
+func (r *rig) adopt() {
+	r.t.Helper()
+	if !r.started {
+		r.c = r.connect()
+		return
+	}
+	m := r.m
+	r.t.Cleanup(func() { m.cancel(); m.stopMessaging(); m.wg.Wait() }) // a test may have stopped it, or left it damaged
+	r.check(m.Start(bg))
+	r.piped = NewScript(m, admin)
+	if !r.unconnected {
+		r.c = r.connectAs("app")
+	}
+}
+
+// connect connects an application whose gets see its own puts on shared queues.
 func (r *rig) connect() *Conn {
 	r.t.Helper()
-	c, err := r.m.Connect(bg, auth.Identity{User: "app", UID: 1001, Admin: true}, ConnectOptions{ApplName: "amqsput", GetsOwnPuts: true})
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	return r.connectWith("app", ConnectOptions{ApplName: "amqsput", GetsOwnPuts: true})
+}
+
+// connectAs connects an application of an administrator with that user name.
+func (r *rig) connectAs(user string) *Conn {
+	r.t.Helper()
+	return r.connectWith(user, ConnectOptions{ApplName: "amqspub"})
+}
+
+func (r *rig) connectWith(user string, o ConnectOptions) *Conn {
+	r.t.Helper()
+	c, err := r.m.Connect(bg, auth.Identity{User: user, UID: 1001, Admin: true}, o)
+	r.check(err)
 	return c
 }
 
@@ -89,23 +207,27 @@ func (r *rig) stop() {
 	}
 }
 
-// end stops the manager and closes its store.
+// end stops the queue manager and closes its store.
 func (r *rig) end(mode store.StopMode) {
 	r.t.Helper()
-	ctx, cancel := context.WithCancel(bg)
-	cancel()
-	if err := r.m.Stop(ctx, mode); err != nil {
-		r.t.Fatal(err)
-	}
+	ctx, cancel := contextDone()
+	defer cancel()
+	r.check(r.m.Stop(ctx, mode))
 	r.m = nil
 }
 
-// restart ends the manager as told and opens it again on the same files.
+// reopen opens the queue manager on the rig's files, after its end.
+func (r *rig) reopen() {
+	r.t.Helper()
+	r.st = r.openStore()
+	r.opt.Store = r.st
+	r.open()
+}
+
 func (r *rig) restart(mode store.StopMode) {
 	r.t.Helper()
 	r.end(mode)
-	r.st = r.openBolt()
-	r.open()
+	r.reopen()
 }
 
 // newDef returns a definition; kv are keywords and values.

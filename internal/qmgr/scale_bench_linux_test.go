@@ -37,7 +37,7 @@ func BenchmarkSelectorOnDeepQueue(b *testing.B) {
 	}
 	for _, n := range []int{0, 1, len(props)} {
 		b.Run(fmt.Sprint("properties=", n), func(b *testing.B) {
-			r := newBoltRig(b)
+			r := newRig(b, onDisk)
 			r.define("QLOCAL", "Q", "MAXDEPTH", "999999999")
 			h := r.openQ(r.c, "Q", inOut)
 			given := mqi.DefaultMD()
@@ -96,7 +96,7 @@ func BenchmarkFanOutWithoutFastPaths(b *testing.B) {
 	const burst = 20
 	for _, subscribers := range []int{100, 1000} {
 		b.Run(fmt.Sprint(subscribers), func(b *testing.B) {
-			m := benchManager(b, openTestStore(b, b.TempDir()))
+			m := benchManager(b, (&rig{t: b, dir: b.TempDir()}).openStore())
 			defer benchStop(b, m, store.Preempt)
 			m.opt.NoFastPaths = true
 			queues := map[*Conn]Handle{}

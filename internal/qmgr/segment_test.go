@@ -84,7 +84,7 @@ func TestCloseInSegments(t *testing.T) {
 
 // A group of three messages, the second in segments.
 func TestSegmentsInGroup(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q", "NPMCLASS", "HIGH")
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "1", logicalPut, flagged(groupMsg))

@@ -10,7 +10,7 @@ import (
 
 func TestRetainedPublicationsInAUnitAreBounded(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
-	r, body := newPSRig(t), strings.Repeat("x", 4<<20)
+	r, body := newRig(t, started), strings.Repeat("x", 4<<20)
 	for range 8 {
 		r.pub("a", body, syncPut|mqi.MQPMO_RETAIN)
 	}

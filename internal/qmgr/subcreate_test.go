@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"context"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,16 +11,10 @@ import (
 )
 
 // newPSFaultRig has a store that refuses on demand and is still there after its end.
-func newPSFaultRig(t *testing.T) (*psRig, *faultStore) {
+func newPSFaultRig(t *testing.T) (*rig, *faultStore) {
 	t.Helper()
-	r := &psRig{dir: filepath.Join(t.TempDir(), "QM1")}
-	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) }) // after the manager's end
 	f := &faultStore{}
-	r.objRig = newObjRig(t, func(o *Options) {
-		f.Store = openTestStore(t, r.dir)
-		o.Store = strictStore{f}
-	})
-	r.c = r.connect("app")
+	r := newRig(t, started, onDisk, with(func(o *Options) { f.Store, o.Store = o.Store, strictStore{f} }))
 	return r, f
 }
 
@@ -43,7 +36,7 @@ func (f *faultStore) once(err error, do func()) {
 
 // Retained publications that cannot be sent: DEFINE SUB makes no subscription, with MQSUB's reasons, and leaves nothing behind.
 func TestDefineSubNeedsItsRetained(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR DEADQ(' ')")
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(1)")
 	r.ok("DEFINE QMODEL(SMALL) DEFTYPE(PERMDYN) MAXDEPTH(1)")
@@ -69,8 +62,8 @@ func TestDefineSubNeedsItsRetained(t *testing.T) {
 				t.Errorf("%q does not name %s", text, c.names)
 			}
 			subs, queues := r.m.subs.tree.SubCount(), len(r.m.List(managedDurable+"*", ClassQueue))
-			if !r.cmd("DISPLAY SUB(S)").Failed() || r.curDepth("Q") != 0 || subs != 0 || queues != 0 {
-				t.Errorf("%s: left behind: %d messages, %d subscriptions in the tree, %d managed queues", c.off, r.curDepth("Q"), subs, queues)
+			if !r.cmd("DISPLAY SUB(S)").Failed() || r.depth("Q") != 0 || subs != 0 || queues != 0 {
+				t.Errorf("%s: left behind: %d messages, %d subscriptions in the tree, %d managed queues", c.off, r.depth("Q"), subs, queues)
 			}
 		}
 		r.ok("DEFINE SUB(R) TOPICSTR('a/+') DEST(Q) REQONLY(YES)")
@@ -85,11 +78,11 @@ func TestDefineSubNeedsItsRetained(t *testing.T) {
 
 // A script sees the queues that it has made itself, also those that others stand for.
 func TestDefineSubRetainedThroughItsScript(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.pub("a", "kept", mqi.MQPMO_RETAIN, persistent)
 	out, res := r.script("DEFINE QLOCAL(Q)\nDEFINE QALIAS(A) TARGET(Q)\nDEFINE SUB(S) TOPICSTR('a') DEST(A)\n")
-	if res.Failed != 0 || r.curDepth("Q") != 1 {
-		t.Errorf("%d messages\n%s", r.curDepth("Q"), out)
+	if res.Failed != 0 || r.depth("Q") != 1 {
+		t.Errorf("%d messages\n%s", r.depth("Q"), out)
 	}
 }
 
@@ -132,16 +125,16 @@ func TestCrashDefineSub(t *testing.T) {
 // The store refuses a new subscription, while a publication has reached its managed queue already: of neither anything is left, in
 // the registry, in the topic tree and on disk.
 func TestRefusedSubLeavesNothing(t *testing.T) {
-	for how, try := range map[string]func(r *psRig) int32{
-		"DEFINE SUB": func(r *psRig) int32 { return r.cmd("DEFINE SUB(S) TOPICSTR('a') DESTCLAS(MANAGED)").RC },
-		"MQSUB": func(r *psRig) int32 {
+	for how, try := range map[string]func(r *rig) int32{
+		"DEFINE SUB": func(r *rig) int32 { return r.cmd("DEFINE SUB(S) TOPICSTR('a') DESTCLAS(MANAGED)").RC },
+		"MQSUB": func(r *rig) int32 {
 			_, _, err := r.c.Subscribe(bg, subSD("a", create|durable|managed, named("S")), 0)
 			_, rc := mqi.Reason(err)
 			return int32(rc)
 		},
 	} {
 		r, f := newPSFaultRig(t)
-		pub := r.connect("pub")
+		pub := r.connectAs("pub")
 		r.pub("a", "kept", mqi.MQPMO_RETAIN, persistent)
 		var qid store.QID
 		f.once(store.ErrFull, func() {
@@ -166,7 +159,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 		if err := r.m.Stop(ctx, store.Quiesce); err != nil {
 			t.Fatal(err)
 		}
-		st := openTestStore(t, r.dir)
+		st := r.openStore()
 		r.st = st
 		if err := st.Live(func(l store.Live) error {
 			if l.Q == qid {
@@ -182,7 +175,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 // Nobody opens the managed queue of a new subscription before MQSUB has: the call cannot fail for that, and leave the subscription.
 func TestManagedQueueIsItsMakers(t *testing.T) {
 	r, f := newPSFaultRig(t)
-	other := r.connect("other")
+	other := r.connectAs("other")
 	open := func(rc mqi.RC) {
 		od := mqi.DefaultOD()
 		od.ObjectName = r.m.List(managedDurable+"*", ClassQueue)[0].Name
@@ -199,7 +192,7 @@ func TestManagedQueueIsItsMakers(t *testing.T) {
 
 // An MQSUB that cannot give the application its queue has altered nothing.
 func TestFailedResumeAltersNothing(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE QLOCAL(Q) DEFSOPT(EXCL)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) VARUSER(ANY) USERDATA('before')")
 	shown := "DISPLAY SUB(S) SUBUSER USERDATA ALTDATE ALTTIME EXPIRY"
@@ -207,7 +200,7 @@ func TestFailedResumeAltersNothing(t *testing.T) {
 	change := func(sd *mqi.SD) { sd.SubName, sd.SubUserData, sd.SubExpiry = "S", "after", 600 }
 	try := func(why string, rc mqi.RC) {
 		t.Helper()
-		c := r.connect("another")
+		c := r.connectAs("another")
 		for _, o := range []int32{alter, mqi.MQSO_RESUME} {
 			_, _, err := c.Subscribe(bg, subSD("", o|durable|mqi.MQSO_ANY_USERID, change), 0)
 			wantRC(t, err, rc)
@@ -216,7 +209,7 @@ func TestFailedResumeAltersNothing(t *testing.T) {
 			}
 		}
 	}
-	holder := r.connect("holder")
+	holder := r.connectAs("holder")
 	h := openFor(t, holder, "Q", mqi.MQOO_INPUT_EXCLUSIVE)
 	try("its queue is in use", mqi.MQRC_OBJECT_IN_USE)
 	r.close(holder, h, 0)
@@ -241,7 +234,7 @@ func TestFailedResumeAltersNothing(t *testing.T) {
 
 // What may not be altered of a subscription is refused with the reason that MQSUB gives.
 func TestSubFixedReasons(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q)")
 	for what, rc := range map[string]mqi.RC{"TOPICSTR('U') DEST(Q)": mqi.MQRC_TOPIC_NOT_ALTERABLE,
@@ -277,8 +270,7 @@ func (b *brokenReads) GetMany(table store.Table, keys [][]byte, fn func(i int, v
 // A retained publication that cannot be read is none that is not there: 2525, and no subscription.
 func TestRetainedNotReadable(t *testing.T) {
 	st := &brokenReads{Store: store.OpenMem()}
-	r := &psRig{objRig: newObjRig(t, func(o *Options) { o.Store = st })}
-	r.c = r.connect("app")
+	r := newRig(t, started, with(func(o *Options) { o.Store = st }))
 	r.pub("a", "kept", mqi.MQPMO_RETAIN, persistent)
 	_, onRequest := r.managed(r.c, "a", mqi.MQSO_PUBLICATIONS_ON_REQUEST)
 	st.broken = true
@@ -299,7 +291,7 @@ func TestRetainedNotReadable(t *testing.T) {
 // What is published after a subscription has entered the tree reaches it by itself, and is not sent once more as retained.
 func TestNewerRetainedComesOnce(t *testing.T) {
 	for _, pers := range []int32{0, 1} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		set := func(md *mqi.MD) { md.Persistence = pers }
 		r.pub("a", "old", mqi.MQPMO_RETAIN, set)
 		q, hs := r.managed(r.c, "a", mqi.MQSO_NEW_PUBLICATIONS_ONLY)
@@ -321,7 +313,7 @@ func TestNewerRetainedComesOnce(t *testing.T) {
 // An old publication has expired and the tree has dropped it; before that reaches the store the topic has a new one, which is there
 // after a restart too.
 func TestExpiredBesideNewer(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.pub("a", "old", mqi.MQPMO_RETAIN, persistent)
 	old, _ := r.m.subs.tree.RetainedRefOf("a")
 	r.pub("a", "new", mqi.MQPMO_RETAIN, persistent)

@@ -63,7 +63,7 @@ func TestSubEndsMany(t *testing.T) {
 
 // More subscriptions than one round takes end at the same moment, durable ones and others, with their queues.
 func TestManySubsExpire(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	for i := range maxSubEnds + 50 {
 		r.ok(fmt.Sprintf("DEFINE SUB(D%d) TOPICSTR('many/%d') DESTCLAS(MANAGED) EXPIRY(100)", i, i))
 	}
@@ -85,19 +85,19 @@ func TestManySubsExpire(t *testing.T) {
 // end counts, by whatever way it was given.
 func TestNewEndBeforeLatch(t *testing.T) {
 	alter := func(sd *mqi.SD) { sd.SubName, sd.SubExpiry = "S", 600 }
-	for how, change := range map[string]func(r *psRig){
-		"ALTER":   func(r *psRig) { r.ok("ALTER SUB(S) EXPIRY(600)") },
-		"REPLACE": func(r *psRig) { r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(600) REPLACE") },
-		"MQSUB": func(r *psRig) {
+	for how, change := range map[string]func(r *rig){
+		"ALTER":   func(r *rig) { r.ok("ALTER SUB(S) EXPIRY(600)") },
+		"REPLACE": func(r *rig) { r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(600) REPLACE") },
+		"MQSUB": func(r *rig) {
 			_, _, err := r.c.Subscribe(bg, subSD("", mqi.MQSO_ALTER|mqi.MQSO_DURABLE, alter), 0)
 			wantRC(r.t, err, 0)
 		},
-		"another of that name": func(r *psRig) {
+		"another of that name": func(r *rig) {
 			r.ok("DELETE SUB(S)")
 			r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(600)")
 		},
 	} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("DEFINE QLOCAL(Q)")
 		r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(50)")
 		found, _ := r.m.subs.ends.due(r.clk.Now().Add(5 * time.Second))
@@ -119,7 +119,7 @@ func TestNewEndBeforeLatch(t *testing.T) {
 
 // EXPIRY(UNLIMITED) at the last moment: it stays, and the loop has nothing left to do.
 func TestNoEndBeforeLatch(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(50)")
 	found, _ := r.m.subs.ends.due(r.clk.Now().Add(5 * time.Second))
@@ -143,7 +143,7 @@ func TestSubEndIsTriedAgain(t *testing.T) {
 		}
 		return nil
 	}}
-	r := &psRig{objRig: newObjRig(t, func(o *Options) { o.Store = fault })}
+	r := newRig(t, started, with(func(o *Options) { o.Store = fault }))
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DESTCLAS(MANAGED) EXPIRY(50)")
 	refuse.Store(true)
 	r.pass(5 * time.Second) // exactly to its end, so that the first attempt sees only this time

@@ -18,7 +18,7 @@ func TestRetainedBeingReplaced(t *testing.T) {
 	const topics = 8
 	for name, pers := range map[string][]int32{"memory": {0}, "store": {1}, "in turn": {0, 1}} {
 		t.Run(name, func(t *testing.T) {
-			r := newPSBoltRig(t)
+			r := newRig(t, started, onDisk)
 			put := func(c *Conn, i int) error {
 				return tryPub(c, fmt.Sprint("W/", i%topics), "x", mqi.MQPMO_RETAIN, func(md *mqi.MD) { md.Persistence = pers[i/topics%len(pers)] })
 			}
@@ -30,7 +30,7 @@ func TestRetainedBeingReplaced(t *testing.T) {
 			var wg sync.WaitGroup
 			defer wg.Wait()
 			defer stop.Store(true)
-			p := r.connect("pub")
+			p := r.connectAs("pub")
 			wg.Go(func() {
 				for i := topics; !stop.Load(); i++ {
 					if err := put(p, i); err != nil {

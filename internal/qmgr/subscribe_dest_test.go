@@ -10,7 +10,7 @@ import (
 
 // A destination that a subscription cannot have, or has no more, is 2522; a handle that is none, or another queue's, 2019.
 func TestSubscribeDestination(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QLOCAL(Q2)")
 	r.ok("DEFINE QLOCAL(NOMODEL)")
@@ -44,7 +44,7 @@ func TestSubscribeDestination(t *testing.T) {
 }
 
 func TestSubscribeWithALocalQueueThatIsOpenForOutput(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	_, _, err := r.c.Subscribe(bg, subSD("a", mqi.MQSO_CREATE), openFor(t, r.c, "Q", mqi.MQOO_INQUIRE))
 	wantRC(t, err, mqi.MQRC_HOBJ_ERROR)
@@ -58,7 +58,7 @@ func TestSubscribeWithALocalQueueThatIsOpenForOutput(t *testing.T) {
 
 // A subscription whose publications go on to another queue manager has no queue to open here, also where one is called the same.
 func TestResumeWithQueueElsewhere(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(X) USAGE(XMITQ)")
 	r.ok("DEFINE SUB(FAR) TOPICSTR('T') DEST(THERE) DESTQMGR(X)")
 	r.ok("DEFINE QLOCAL(SAME)")
@@ -77,8 +77,8 @@ func TestResumeWithQueueElsewhere(t *testing.T) {
 // A subscription made between the put and the commit of a retained publication gets it, but not when it asked for new
 // publications only or on request.
 func TestSubscribeInFlightRetained(t *testing.T) {
-	r := newPSRig(t)
-	p := r.connect("p")
+	r := newRig(t, started)
+	p := r.connectAs("p")
 	wantRC(t, tryPub(p, "L", "ret", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT), 0)
 	q1, _ := r.managed(r.c, "L", 0)
 	q2, _ := r.managed(r.c, "L", mqi.MQSO_NEW_PUBLICATIONS_ONLY)
@@ -93,7 +93,7 @@ func TestSubscribeInFlightRetained(t *testing.T) {
 
 // The queue of retained publications is read at MQSUB only for a subscription that gets them then.
 func TestSubscribeRetainedInhibited(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) GET(DISABLED)")
 	for o, rc := range map[int32]mqi.RC{0: mqi.MQRC_RETAINED_MSG_Q_ERROR, mqi.MQSO_NEW_PUBLICATIONS_ONLY: 0,
 		mqi.MQSO_PUBLICATIONS_ON_REQUEST: 0} {
@@ -103,7 +103,7 @@ func TestSubscribeRetainedInhibited(t *testing.T) {
 }
 
 // waiting starts a get that waits without end, and returns when it waits.
-func (r *psRig) waiting(c *Conn, h Handle, queue string) chan error {
+func (r *rig) waiting(c *Conn, h Handle, queue string) chan error {
 	r.t.Helper()
 	q := r.m.Lookup(ClassQueue, queue).Queue
 	q.mu.Lock()
@@ -125,11 +125,11 @@ func (r *psRig) waiting(c *Conn, h Handle, queue string) chan error {
 func TestWaitThroughAlias(t *testing.T) {
 	for cmd, rc := range map[string]mqi.RC{"ALTER QALIAS(AL) GET(DISABLED)": mqi.MQRC_GET_INHIBITED,
 		"ALTER QALIAS(AL) TARGET(Q2) FORCE": mqi.MQRC_OBJECT_CHANGED} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("DEFINE QLOCAL(Q)")
 		r.ok("DEFINE QLOCAL(Q2)")
 		r.ok("DEFINE QALIAS(AL) TARGET(Q)")
-		other := r.connect("other")
+		other := r.connectAs("other")
 		direct := r.waiting(other, openFor(t, other, "Q", mqi.MQOO_INPUT_SHARED), "Q")
 		ch := r.waiting(r.c, openFor(t, r.c, "AL", mqi.MQOO_INPUT_SHARED), "Q")
 		r.ok(cmd)
@@ -144,12 +144,12 @@ func TestWaitThroughAlias(t *testing.T) {
 
 // Gets that wait with selectors look at the message that came, each gets its own, also when several come at once.
 func TestWaitSelectors(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	const n = 5
 	var chs []chan error
 	for i := range n {
-		c := r.connect("w")
+		c := r.connectAs("w")
 		od := mqi.DefaultOD()
 		od.Version, od.ObjectName = 4, "Q"
 		od.SelectionString = fmt.Sprintf("Root.MQMD.Priority = %d", i)
@@ -173,14 +173,14 @@ func TestWaitSelectors(t *testing.T) {
 			t.Fatalf("the get for priority %d still waits", i)
 		}
 	}
-	if d := r.curDepth("Q"); d != 3 {
+	if d := r.depth("Q"); d != 3 {
 		t.Errorf("%d messages left", d)
 	}
 }
 
 // A put under syncpoint that is refused begins no unit of work.
 func TestRefusedPutBeginsNothing(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(0)")
 	h := openFor(t, r.c, "Q", mqi.MQOO_OUTPUT)
 	_, err := tryPut(r.c, h, "x", mqi.MQPMO_SYNCPOINT)

@@ -20,13 +20,10 @@ func inTime(t *testing.T, what string, f func()) {
 	}
 }
 
-// curDepth is CURDEPTH of a local queue.
-func (r *psRig) curDepth(name string) int { return r.m.Lookup(ClassQueue, name).Queue.depth() }
-
 // The retained publications sent to a new managed subscription may raise an event or a trigger of its queue, which change
 // the queue that MQSUB and DEFINE SUB hold.
 func TestSubscribeManagedQueueEvents(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR PERFMEV(ENABLED)")
 	r.ok("DEFINE PROCESS(P) APPLICID('x')")
 	r.ok("DEFINE QLOCAL(INIT)")
@@ -38,7 +35,7 @@ func TestSubscribeManagedQueueEvents(t *testing.T) {
 	for i := range 5 {
 		r.pub(fmt.Sprint("D/", i), "x", mqi.MQPMO_RETAIN)
 	}
-	events := r.curDepth("SYSTEM.ADMIN.PERFM.EVENT")
+	events := r.depth("SYSTEM.ADMIN.PERFM.EVENT")
 	var q Handle
 	inTime(t, "MQSUB", func() { q, _ = r.managed(r.c, "D/#", 0) })
 	name := r.c.handles[q].queue.obj.Name
@@ -55,10 +52,10 @@ func TestSubscribeManagedQueueEvents(t *testing.T) {
 		}
 	}
 	// One event each: the messages after the first one found it switched off.
-	if n := r.curDepth("SYSTEM.ADMIN.PERFM.EVENT") - events; n != 2 {
+	if n := r.depth("SYSTEM.ADMIN.PERFM.EVENT") - events; n != 2 {
 		t.Errorf("%d event messages", n)
 	}
-	if n := r.curDepth("INIT"); n != 2 {
+	if n := r.depth("INIT"); n != 2 {
 		t.Errorf("%d trigger messages", n)
 	}
 	inTime(t, "a command afterwards", func() { r.ok("DELETE SUB(S)") })
@@ -66,7 +63,7 @@ func TestSubscribeManagedQueueEvents(t *testing.T) {
 
 // A managed queue that the retained publications do not fit on: no subscription, 2526.
 func TestSubscribeManagedQueueFull(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("ALTER QMGR PERFMEV(ENABLED)")
 	r.ok("DEFINE QMODEL(SMALL) MAXDEPTH(3) QDPMAXEV(ENABLED)")
 	r.ok("DEFINE TOPIC(R) TOPICSTR('r') MNDURMDL(SMALL) USEDLQ(NO)")

@@ -7,7 +7,7 @@ import (
 )
 
 func TestResumeAnAdministratorsSubscription(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	for _, object := range []string{"QLOCAL(Q)", "QLOCAL(OTHER)", "QALIAS(A) TARGET(Q)", "SUB(DIRECT) TOPICSTR('t') DEST(Q)",
 		"SUB(ALIASED) TOPICSTR('t') DEST(A)", "SUB(KEPT) TOPICSTR('t') DESTCLAS(MANAGED) SUBSCOPE(QMGR) REQONLY(YES)"} {
 		r.ok("DEFINE " + object)

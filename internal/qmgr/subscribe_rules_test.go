@@ -12,7 +12,7 @@ import (
 
 // A subscription takes one handle of MAXHANDS, a managed one two: the last that fits is made, the next is refused and takes none.
 func TestSubscriptionsTakeHandles(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("ALTER QMGR MAXHANDS(4)")
 	for _, c := range []struct {
@@ -20,7 +20,7 @@ func TestSubscriptionsTakeHandles(t *testing.T) {
 		managed bool
 		want    mqi.RC
 	}{{2, true, 0}, {3, true, mqi.MQRC_HANDLE_NOT_AVAILABLE}, {3, false, 0}, {4, false, mqi.MQRC_HANDLE_NOT_AVAILABLE}} {
-		conn := r.connect("app")
+		conn := r.connectAs("app")
 		q := openFor(t, conn, "Q", mqi.MQOO_INPUT_SHARED)
 		for range c.open - 1 {
 			r.openTopic(conn, "T")
@@ -42,7 +42,7 @@ func TestSubscriptionsTakeHandles(t *testing.T) {
 // The loop that ends subscriptions may come with what it saw before an ALTER SUB: the definition decides, and one that is to live longer
 // stays.
 func TestEndIsTheDefinitions(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	_, hs := r.managed(r.c, "T", 0, named("S"), func(sd *mqi.SD) { sd.SubExpiry = 100 })
 	h, err := r.c.handle("test", hs)
 	wantRC(t, err, 0)
@@ -57,7 +57,7 @@ func TestEndIsTheDefinitions(t *testing.T) {
 
 // ALTER SUB of something else leaves the end where it was; with EXPIRY it begins anew.
 func TestAlterKeepsTheEnd(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	for what, lives := range map[string]bool{"USERDATA('x')": false, "EXPIRY(100)": true, "EXPIRY(200)": true} {
 		r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(100)")
@@ -77,7 +77,7 @@ func TestAlterKeepsTheEnd(t *testing.T) {
 
 // DESTCORL of DEFINE SUB is that of the copies; 48 zeros keep the publisher's, and without it they have the SUBID.
 func TestDestCorrelationOfDefineSub(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	own := strings.Repeat("0", 46) + "2A"
 	for given, want := range map[string]string{" DESTCORL('" + own + "')": own, " DESTCORL('" + strings.Repeat("0", 48) + "')": strings.Repeat("0", 46) + "09", "": "SUBID"} {
@@ -96,7 +96,7 @@ func TestDestCorrelationOfDefineSub(t *testing.T) {
 
 // A script that defines a subscription with REPLACE does the same when it runs again, and an export keeps the 48 zeros.
 func TestDestCorrelationComesAgain(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	zeros := strings.Repeat("0", 48)
 	for range 2 {
@@ -106,7 +106,7 @@ func TestDestCorrelationComesAgain(t *testing.T) {
 		r.want("DISPLAY SUB(S) DESTCORL", id+" SUB(S) "+strings.Replace(id, "SUBID", "DESTCORL", 1))
 	}
 	r.ok("ALTER SUB(S) DESTCORL(" + zeros + ")")
-	fresh := newObjRig(t)
+	fresh := newRig(t, started)
 	if out, res := fresh.script(r.export(ExportOptions{})); res.Failed+res.SyntaxErrors > 0 {
 		t.Fatal(out)
 	}
@@ -115,7 +115,7 @@ func TestDestCorrelationComesAgain(t *testing.T) {
 
 // A subscription's name may hold any character; it is shown whole, before a restart and after it.
 func TestSubNameOfAnyCharacters(t *testing.T) {
-	r := newObjRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB('a\x1fb') TOPICSTR('T') DEST(Q)")
 	for range 2 {
@@ -131,7 +131,7 @@ func TestSubNameOfAnyCharacters(t *testing.T) {
 
 // A subscription to a topic of SUBSCOPE(QMGR) is of that scope, as one that asks for it itself.
 func TestScopeOfTheTopic(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(HERE) TOPICSTR('here') SUBSCOPE(QMGR)")
 	for name, c := range map[string]struct {
 		topic   string
@@ -147,7 +147,7 @@ func TestScopeOfTheTopic(t *testing.T) {
 
 // The queue that is given for publications must be as it was when it was opened.
 func TestGivenQueueHasChanged(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE QLOCAL(Q2)")
 	r.ok("DEFINE QALIAS(AL) TARGET(Q)")
@@ -159,7 +159,7 @@ func TestGivenQueueHasChanged(t *testing.T) {
 
 // A string that has wildcards in both schemes is not the same topic in the other one.
 func TestResumeInAnotherScheme(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	const durable = managed | mqi.MQSO_DURABLE
 	_, s, err := r.c.Subscribe(bg, subSD("*/#", create|durable|mqi.MQSO_WILDCARD_CHAR, named("S")), 0)
 	wantRC(t, err, 0)
@@ -188,7 +188,7 @@ func TestResumeByName(t *testing.T) {
 		"or made, topic":  {create | mqi.MQSO_RESUME | durable, func(sd *mqi.SD) { sd.ObjectString = "other" }},
 		"or made, scheme": {create | mqi.MQSO_RESUME | durable | mqi.MQSO_WILDCARD_CHAR, nil},
 	} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		_, s, err := r.c.Subscribe(bg, subSD("T/#", create|durable, named("S"), func(sd *mqi.SD) { sd.SubUserData = "mine" }), 0)
 		wantRC(t, err, 0)
 		r.close(r.c, s, 0)
@@ -206,7 +206,7 @@ func TestResumeByName(t *testing.T) {
 // A managed queue without its subscription, as a kill between the removal of the two leaves it, is removed by the next start, for
 // good; those of subscriptions stay.
 func TestManagedQueueOfNobody(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	dest := map[string]string{}
 	for _, name := range []string{"GONE", "STAYS"} {
 		q, s, err := r.c.Subscribe(bg, subSD("T", create|managed|mqi.MQSO_DURABLE, named(name)), 0)
@@ -232,7 +232,7 @@ func TestManagedQueueOfNobody(t *testing.T) {
 
 // A subscription whose stored selector cannot be read, which only damage does, gets nothing rather than everything.
 func TestUnreadableSelectorSelectsNothing(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	d, err := objdef.New("SUB", "S")
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +247,7 @@ func TestUnreadableSelectorSelectsNothing(t *testing.T) {
 
 // A command that names a subscription and a SUBID means the one that has both.
 func TestNameAndSubID(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(A) TOPICSTR('T') DEST(Q)")
 	r.ok("DEFINE SUB(B) TOPICSTR('T') DEST(Q)")
@@ -264,7 +264,7 @@ func TestNameAndSubID(t *testing.T) {
 
 // CLROUTE stays while the topic is in a cluster; it may change with the command that takes it out.
 func TestRouteOfAClusteredTopic(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE TOPIC(C) TOPICSTR('c') CLUSTER(CL) CLROUTE(TOPICHOST)")
 	r.refuse("AMQ8203E", "ALTER TOPIC(C) CLROUTE(DIRECT)")
 	r.refuse("AMQ8203E", "ALTER TOPIC(C) CLROUTE(DIRECT) CLUSTER(OTHER)")

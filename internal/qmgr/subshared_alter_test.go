@@ -13,7 +13,7 @@ import (
 func TestSharedAltered(t *testing.T) {
 	for _, change := range []string{"ALTER SUB(S) USERDATA('x')", "DEFINE SUB(S) TOPICSTR('news/#') DESTCLAS(MANAGED) REPLACE",
 		"ALTER SUB(S) EXPIRY(100000)"} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		a := r.member("a", "news/#", "S", durable)
 		r.ok(change)
 		b := r.member("a", "news/#", "S", durable)
@@ -32,11 +32,11 @@ func TestSharedAltered(t *testing.T) {
 
 // Either a close with MQCO_REMOVE_SUB removes a durable subscription, or another application opens it: not both.
 func TestRemoveOrOpen(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	opened, removed := 0, 0
 	for i := range 600 {
 		sharedSub := i%2 == 0
-		a, b := r.connect("a"), r.connect("a")
+		a, b := r.connectAs("a"), r.connectAs("a")
 		var hsub, q Handle
 		if sharedSub {
 			m := r.member("a", "n/#", "S", durable)
@@ -81,7 +81,7 @@ func TestRemoveOrOpen(t *testing.T) {
 
 // What makes a group stays as MQSUB made it.
 func TestGroupNotAlterable(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE QLOCAL(D)")
 	r.ok("DEFINE QLOCAL(E)")
 	d := openFor(t, r.c, "D", mqi.MQOO_INPUT_SHARED)
@@ -110,7 +110,7 @@ func TestGroupNotAlterable(t *testing.T) {
 
 // MAXHANDS counts each queue of a list, and what is closed no more.
 func TestHandleCount(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE QLOCAL(A)")
 	r.ok("DEFINE QLOCAL(B)")
 	for range 3 {
@@ -142,7 +142,7 @@ func TestHandleCount(t *testing.T) {
 
 // A managed queue that is deleted and defined again under its name gets the publications.
 func TestManagedQueueAgain(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	r.ok("DEFINE SUB(M) TOPICSTR('m/a') DESTCLAS(MANAGED)")
 	q := r.field("DISPLAY SUB(M) DEST", "DEST")
 	r.pub("m/a", "one", 0, persistent)
@@ -156,6 +156,6 @@ func TestManagedQueueAgain(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 		r.c.Break()
-		r.c = r.connect("app")
+		r.c = r.connectAs("app")
 	}
 }

@@ -19,9 +19,9 @@ type sharer struct {
 	queue, hsub Handle
 }
 
-func (r *psRig) member(user, topic, name string, opts int32, change ...func(*mqi.SD)) sharer {
+func (r *rig) member(user, topic, name string, opts int32, change ...func(*mqi.SD)) sharer {
 	r.t.Helper()
-	m := sharer{c: r.connect(user)}
+	m := sharer{c: r.connectAs(user)}
 	var err error
 	sd := subSD(topic, jmsShared|opts, append([]func(*mqi.SD){named(name), shared}, change...)...)
 	m.queue, m.hsub, err = m.c.Subscribe(bg, sd, 0)
@@ -37,7 +37,7 @@ func (m sharer) leave(t *testing.T) {
 
 // Each publication reaches one member, whichever gets it; the subscription goes on until the last has left.
 func TestSharedNondurable(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	a := r.member("a", "news/#", "JMS:ND:QM1:C:S", 0)
 	b := r.member("b", "news/#", "JMS:ND:QM1:C:S", 0)
 	if n := r.m.subs.tree.SubCount(); n != 1 {
@@ -61,7 +61,7 @@ func TestSharedNondurable(t *testing.T) {
 		wantRC(t, err, mqi.MQRC_NO_MSG_AVAILABLE)
 	}
 
-	_, _, err := r.connect("c").Subscribe(bg, subSD("news/#", jmsShared, named("JMS:ND:QM1:C:S")), 0)
+	_, _, err := r.connectAs("c").Subscribe(bg, subSD("news/#", jmsShared, named("JMS:ND:QM1:C:S")), 0)
 	wantRC(t, err, mqi.MQRC_SUBSCRIPTION_IN_USE)
 
 	actconn := func() string { return r.field("DISPLAY TPSTATUS('news') TYPE(SUB) ACTCONN", "ACTCONN") }
@@ -86,7 +86,7 @@ func TestSharedNondurable(t *testing.T) {
 
 // A durable one stays when all have left, is the same after a restart, and is removed by one who resumes it alone.
 func TestSharedDurable(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	const name = "JMS:QM1:C:S"
 	a := r.member("a", "d", name, mqi.MQSO_DURABLE)
 	b := r.member("b", "d", name, mqi.MQSO_DURABLE)
@@ -102,7 +102,7 @@ func TestSharedDurable(t *testing.T) {
 		t.Errorf("after the restart: %q", got)
 	}
 	resume := func(opts int32) (sharer, error) {
-		m := sharer{c: r.connect("u")}
+		m := sharer{c: r.connectAs("u")}
 		var err error
 		m.queue, m.hsub, err = m.c.Subscribe(bg, subSD("", mqi.MQSO_RESUME|mqi.MQSO_DURABLE|mqi.MQSO_MANAGED|opts, named(name)), 0)
 		return m, err
@@ -122,9 +122,9 @@ func TestSharedDurable(t *testing.T) {
 
 // Who joins must ask for what the subscription is.
 func TestSharedMismatch(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.member("a", "x", "S", 0, func(sd *mqi.SD) { sd.SelectionString = "colour = 'red'" })
-	alone := r.connect("a")
+	alone := r.connectAs("a")
 	_, _, err := alone.Subscribe(bg, subSD("y", jmsShared|mqi.MQSO_DURABLE, named("ALONE")), 0)
 	wantRC(t, err, 0)
 	tests := []struct {
@@ -142,13 +142,13 @@ func TestSharedMismatch(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.what, func(t *testing.T) {
-			_, _, err := r.connect("b").Subscribe(bg, tc.sd, 0)
+			_, _, err := r.connectAs("b").Subscribe(bg, tc.sd, 0)
 			wantRC(t, err, tc.rc)
 		})
 	}
 	alone.Break()
 	r.eventually("nobody has ALONE", func() bool {
-		_, _, err := r.connect("b").Subscribe(bg, subSD("y", jmsShared|mqi.MQSO_DURABLE, named("ALONE"), shared), 0)
+		_, _, err := r.connectAs("b").Subscribe(bg, subSD("y", jmsShared|mqi.MQSO_DURABLE, named("ALONE"), shared), 0)
 		_, rc := mqi.Reason(err)
 		return rc == mqi.MQRC_SUB_JOIN_NOT_ALTERABLE
 	})
@@ -156,7 +156,7 @@ func TestSharedMismatch(t *testing.T) {
 
 // CURDEPTH of the queues that stand for the stores counts what is in them, wherever it is asked for.
 func TestDepthOfTheStores(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	want := func(queue, n string) {
 		t.Helper()
 		for _, cmd := range []string{"DISPLAY QLOCAL(%s) CURDEPTH", "DISPLAY QSTATUS(%s) CURDEPTH"} {
@@ -203,7 +203,7 @@ func TestDepthOfTheStores(t *testing.T) {
 
 // Who joins while the last member leaves keeps the subscription: the last one's end is decided when nobody can join any more.
 func TestJoinWhileTheLastLeaves(t *testing.T) {
-	r := newPSRig(t)
+	r := newRig(t, started)
 	a := r.member("a", "T", "S", 0)
 	o := r.m.Lookup(ClassSub, "S")
 	change := r.m.catalog.Begin()

@@ -10,15 +10,14 @@ import (
 
 // startingRig retains "old" on t/price, and has a provided queue Q that r.c has open.
 type startingRig struct {
-	*psRig
+	*rig
 	store *slowStore
 	q     Handle
 }
 
 func newStartingRig(t *testing.T) *startingRig {
 	o, st := slowRig(t)
-	r := &startingRig{psRig: &psRig{objRig: o}, store: st}
-	r.c = r.connect("app")
+	r := &startingRig{rig: o, store: st}
 	r.ok("DEFINE QLOCAL(Q)")
 	r.q = openFor(t, r.c, "Q", mqi.MQOO_INPUT_SHARED)
 	r.pub("t/price", "old", mqi.MQPMO_RETAIN, persistent)
@@ -42,7 +41,7 @@ func (r *startingRig) stalled(call func()) (finish func()) {
 }
 
 func (r *startingRig) subscribe(want mqi.RC) func() {
-	c := r.connect("subscriber")
+	c := r.connectAs("subscriber")
 	q := openFor(r.t, c, "Q", mqi.MQOO_OUTPUT)
 	return func() {
 		_, _, err := c.Subscribe(bg, subSD("t/#", mqi.MQSO_CREATE|mqi.MQSO_DURABLE, named("S")), q)
@@ -68,7 +67,7 @@ func TestLiveCopyFollowsTheRetainedOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newStartingRig(t)
-				other, publisher := r.connect("other"), r.connect("publisher")
+				other, publisher := r.connectAs("other"), r.connectAs("publisher")
 				published := r.stalled(func() { _ = tryPub(other, "t/other", "other", retain, persistent) })
 				subscribed := r.stalled(r.subscribe(0))
 				wantRC(t, tryPub(publisher, "t/price", "new", c.options), 0)
@@ -90,7 +89,7 @@ func TestLiveCopyFollowsTheRetainedOne(t *testing.T) {
 func TestUncommittedCopyIsQueuedBehindTheRetainedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStartingRig(t)
-		other, publisher := r.connect("other"), r.connect("publisher")
+		other, publisher := r.connectAs("other"), r.connectAs("publisher")
 		published := r.stalled(func() { _ = tryPub(other, "elsewhere", "other", mqi.MQPMO_RETAIN, persistent) })
 		subscribed := r.stalled(r.subscribe(0))
 		for _, text := range []string{"new", "newer"} {
@@ -125,7 +124,7 @@ func TestRefusedSubscriptionLeavesNoEarlyOrHiddenCopy(t *testing.T) {
 		r := newStartingRig(t)
 		r.ok("ALTER QMGR DEADQ(' ')")
 		r.ok("ALTER QLOCAL(Q) MAXDEPTH(2)")
-		other := r.connect("other")
+		other := r.connectAs("other")
 		published := r.stalled(func() { _ = tryPub(other, "t/other", "other", mqi.MQPMO_RETAIN, persistent) })
 		subscribed := r.stalled(r.subscribe(mqi.MQRC_RETAINED_NOT_DELIVERED))
 		r.pub("t/price", "live", 0)

@@ -9,7 +9,7 @@ import (
 
 func TestTopicStatusBuildsOnlyMatchingRows(t *testing.T) {
 	const topics = 5000
-	r := newPSRig(t)
+	r := newRig(t, started)
 	for i := range topics {
 		r.pub(fmt.Sprint("t/", i), "x", 0)
 	}

@@ -9,18 +9,18 @@ import (
 )
 
 // newTriggerRig has a process P and an initiation queue INIT that is open for input.
-func newTriggerRig(t *testing.T) *psRig {
+func newTriggerRig(t *testing.T) *rig {
 	t.Helper()
-	r := newPSRig(t)
+	r := newRig(t, started)
 	r.ok("DEFINE PROCESS(P) APPLICID('x')")
 	r.ok("DEFINE QLOCAL(INIT)")
 	openFor(t, r.c, "INIT", mqi.MQOO_INPUT_SHARED)
 	return r
 }
 
-func (r *psRig) wantTriggers(n int, when string) {
+func (r *rig) wantTriggers(n int, when string) {
 	r.t.Helper()
-	if got := r.curDepth("INIT"); got != n {
+	if got := r.depth("INIT"); got != n {
 		r.t.Errorf("%s: %d trigger messages, not %d", when, got, n)
 	}
 }

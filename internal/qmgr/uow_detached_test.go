@@ -23,7 +23,7 @@ func (r *rig) detachGets(h Handle, texts ...string) (units []*Detached) {
 }
 
 func TestDetachedGetsAreSettledInAnyOrder(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	d := r.detachGets(h, "a", "b", "c", "d", "e")
@@ -80,7 +80,7 @@ func TestRefusedCommitReturnsDetachedGets(t *testing.T) {
 
 // The owner's goroutine may be using its handles meanwhile.
 func TestBackingOutAnAttachedGetLeavesItsOwnersHandleAlone(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	d, other := r.detachGets(h, "a"), r.connect()

@@ -21,9 +21,8 @@ import (
 
 // unitRig is a queue manager on which the connection app runs one unit of work. The connection c observes it.
 type unitRig struct {
-	*psRig
+	*rig
 	app         *Conn
-	group       *fakeGroup // nil outside a group
 	initq       Handle
 	persistence func(*mqi.MD)
 	storeFails  atomic.Bool // the next write fails, unless it changes a definition
@@ -31,14 +30,11 @@ type unitRig struct {
 
 var errStoreRefuses = errors.New("the store refuses")
 
-func newUnitRig(t *testing.T, inGroup bool, change ...func(*Options)) *unitRig {
+func newUnitRig(t *testing.T, options ...rigOption) *unitRig {
 	r := &unitRig{persistence: persistent}
 	log := changelog.New(t.TempDir(), 1<<20, testTime.UTC, func(err error) { t.Error(err) })
 	t.Cleanup(func() { _ = log.Close() })
-	r.psRig = &psRig{objRig: newObjRig(t, func(o *Options) {
-		for _, f := range change {
-			f(o)
-		}
+	r.rig = newRig(t, append(options, started, with(func(o *Options) {
 		o.Changes = log
 		o.Store = &faultStore{Store: o.Store, fail: func(tx *store.Tx) error {
 			definition := slices.ContainsFunc(tx.Entries(), func(e store.Entry) bool { return e.Table == store.TableObjects })
@@ -47,12 +43,8 @@ func newUnitRig(t *testing.T, inGroup bool, change ...func(*Options)) *unitRig {
 			}
 			return nil
 		}}
-		if inGroup {
-			r.group = newFakeGroup()
-			o.Sharing = r.group
-		}
-	})}
-	r.c, r.app = r.connect("app"), r.connect("app")
+	}))...)
+	r.app = r.connectAs("app")
 	for _, text := range []string{"QLOCAL(IN)", "QLOCAL(OUT)", "QLOCAL(INIT)", "PROCESS(P) APPLICID(run)"} {
 		r.ok("DEFINE " + text)
 	}
@@ -60,8 +52,8 @@ func newUnitRig(t *testing.T, inGroup bool, change ...func(*Options)) *unitRig {
 		r.ok("DEFINE QLOCAL(" + kind + ") TRIGGER TRIGTYPE(" + kind + ") TRIGDPTH(1) INITQ(INIT) PROCESS(P)")
 	}
 	r.initq = openFor(t, r.c, "INIT", mqi.MQOO_INPUT_SHARED)
-	if inGroup {
-		(&rig{t: t, m: r.m, st: r.st}).define("QLOCAL", "SHARED", "QSGDISP", "SHARED")
+	if r.group != nil {
+		r.define("QLOCAL", "SHARED", "QSGDISP", "SHARED")
 		r.put(r.c, "SHARED", "shared", 0)
 	}
 	return r
@@ -304,7 +296,7 @@ func TestEveryWayToEndUnitOfWork(t *testing.T) {
 					want = other
 				}
 				t.Run(w.name+"/"+cell, func(t *testing.T) {
-					r := newUnitRig(t, p.inGroup)
+					r := newUnitRig(t, when(p.inGroup, inGroup))
 					p.run(r, w, outcome)
 					if got := r.state(); got != want {
 						t.Errorf("got %q, want %q", got, want)
@@ -353,7 +345,7 @@ func (p unitProtocol) run(r *unitRig, w unitWork, outcome string) {
 func TestRestartWithPreparedGlobalClear(t *testing.T) {
 	for outcome, want := range map[bool]string{true: "", false: "old"} {
 		dir := t.TempDir()
-		r := newUnitRig(t, true, func(o *Options) { o.Store = openTestStore(t, dir) })
+		r := newUnitRig(t, inGroup, inDirectory(dir))
 		t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
 		r.dir = dir
 		r.receive(r.c, 1, "old")
@@ -377,7 +369,7 @@ func TestRestartWithPreparedGlobalClear(t *testing.T) {
 
 // A unit of work whose only messages are shared has nothing to write locally, and still counts its copies.
 func TestCopyOnSharedQueueIsCounted(t *testing.T) {
-	r := newUnitRig(t, true)
+	r := newUnitRig(t, inGroup)
 	r.ok("DEFINE SUB(S) TOPICSTR('t') DEST(SHARED)")
 	r.pub("t", "at once", 0)
 	r.publish("committed", 0)
@@ -398,7 +390,7 @@ func TestNoWayCommitsWithoutLostPut(t *testing.T) {
 			wantRC(r.t, err, mqi.MQRC_Q_FULL)
 		}
 		t.Run(p.name, func(t *testing.T) {
-			r := newUnitRig(t, p.inGroup)
+			r := newUnitRig(t, when(p.inGroup, inGroup))
 			r.ok("ALTER QLOCAL(IN) MAXDEPTH(0)")
 			p.run(r, unitWork{work: func(r *unitRig) { r.put(r.app, "OUT", "m", syncPut) }}, "refused")
 			if got := r.state(); got != "" {
@@ -409,7 +401,7 @@ func TestNoWayCommitsWithoutLostPut(t *testing.T) {
 }
 
 func TestHeldUnitKeepsRetainedPublicationAcrossRestart(t *testing.T) {
-	r := newPSBoltRig(t)
+	r := newRig(t, started, onDisk)
 	state := StateEntry{Table: store.TableChannels, Key: []byte("state")}
 	r.pub("t", "new", syncPut|mqi.MQPMO_RETAIN, persistent)
 	wantRC(t, r.c.Hold("C", state), 0)

@@ -32,7 +32,7 @@ type ExportOptions struct {
 	Export, Format string
 }
 
-func (r *objRig) export(o ExportOptions) string {
+func (r *rig) export(o ExportOptions) string {
 	r.t.Helper()
 	var b strings.Builder
 	if err := Export(r.m, &b, o); err != nil {

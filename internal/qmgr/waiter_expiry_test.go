@@ -11,29 +11,29 @@ import (
 func TestWaitExpired(t *testing.T) {
 	for _, x := range []struct {
 		name    string
-		prepare func(r *psRig, c *Conn, h Handle) func() // returns what makes the message visible
+		prepare func(r *rig, c *Conn, h Handle) func() // returns what makes the message visible
 	}{
-		{"commit", func(r *psRig, c *Conn, h Handle) func() {
+		{"commit", func(r *rig, c *Conn, h Handle) func() {
 			r.mustPut(c, h, mqi.MQPMO_SYNCPOINT)
 			return func() { wantRC(r.t, c.Commit(bg), 0) }
 		}},
-		{"backout", func(r *psRig, c *Conn, h Handle) func() {
+		{"backout", func(r *rig, c *Conn, h Handle) func() {
 			r.mustPut(c, h, 0)
 			_, _, err := tryGet(c, h, mqi.MQGMO_SYNCPOINT)
 			wantRC(r.t, err, 0)
 			return func() { wantRC(r.t, c.Backout(bg), 0) }
 		}},
-		{"unlock", func(r *psRig, c *Conn, h Handle) func() {
+		{"unlock", func(r *rig, c *Conn, h Handle) func() {
 			r.mustPut(c, h, 0)
 			_, _, err := tryGet(c, h, mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_LOCK)
 			wantRC(r.t, err, 0)
 			return func() { r.close(c, h, 0) }
 		}},
 	} {
-		r := newPSRig(t)
+		r := newRig(t, started)
 		r.ok("DEFINE QLOCAL(Q)")
 		r.ok("DEFINE QLOCAL(R)")
-		p := r.connect("root")
+		p := r.connectAs("root")
 		show := x.prepare(r, p, openFor(t, p, "Q", inOut|mqi.MQOO_BROWSE))
 		hg := openFor(t, r.c, "Q", inOut)
 		got := make(chan string, 1)
@@ -48,7 +48,7 @@ func TestWaitExpired(t *testing.T) {
 		r.eventually("waits", func() bool { q.mu.Lock(); defer q.mu.Unlock(); return q.wait.n == 1 })
 		r.clk.Advance(5 * time.Second)
 		show()
-		r.eventually(x.name+": the report", func() bool { return r.curDepth("R") == 1 })
+		r.eventually(x.name+": the report", func() bool { return r.depth("R") == 1 })
 		r.eventually(x.name+": discarded", func() bool { return q.depth() == 0 })
 		h2 := openFor(t, p, "Q", mqi.MQOO_OUTPUT)
 		_, err := tryPut(p, h2, "fresh", 0)
@@ -60,7 +60,7 @@ func TestWaitExpired(t *testing.T) {
 }
 
 // mustPut puts a message that lives for a second and asks for a report of its end.
-func (r *psRig) mustPut(c *Conn, h Handle, options int32) {
+func (r *rig) mustPut(c *Conn, h Handle, options int32) {
 	r.t.Helper()
 	_, err := tryPut(c, h, "old", options, func(md *mqi.MD) {
 		md.Expiry, md.Report, md.ReplyToQ = 10, mqi.MQRO_EXPIRATION, "R"

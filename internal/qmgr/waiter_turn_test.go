@@ -6,7 +6,7 @@ import (
 )
 
 func TestAWaiterThatKeepsItsTurnGoesBeforeThoseServedLater(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	plain := r.c.handles[r.openQ(r.c, "Q", inOut)]
 	q, keeps := plain.queue, &Conn{opt: ConnectOptions{KeepsTurn: true}}

@@ -159,16 +159,16 @@ func TestOnePlaceManyEnds(t *testing.T) {
 // take it as far as its answer. The sync is the commit's.
 func TestWhatWaitsForTheDisk(t *testing.T) {
 	for name, c := range map[string]struct {
-		rig  func(testing.TB) *rig
-		opts int32
-		want GetState
+		onDisk bool
+		opts   int32
+		want   GetState
 	}{
-		"in a unit of work, in memory":      {newRig, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT, GetOver},
-		"in a unit of work, just put":       {newBoltRig, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT, GetOver},
-		"outside a unit of work, in memory": {newRig, mqi.MQGMO_NO_SYNCPOINT, GetBlocks},
+		"in a unit of work, in memory":      {false, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT, GetOver},
+		"in a unit of work, just put":       {true, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT, GetOver},
+		"outside a unit of work, in memory": {false, mqi.MQGMO_NO_SYNCPOINT, GetBlocks},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := c.rig(t)
+			r := newRig(t, when(c.onDisk, onDisk))
 			r.define("QLOCAL", "Q")
 			x := r.takes("Q", 100, c.opts)
 			r.put(r.c, r.openQ(r.c, "Q", inOut), "m", 0, persistent)
@@ -198,7 +198,7 @@ func TestWhatWaitsForTheDisk(t *testing.T) {
 }
 
 func TestWhatLiesInAFileWaitsForTheDisk(t *testing.T) {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	r.put(r.c, r.openQ(r.c, "Q", inOut), "m", 0, persistent)
 	r.restart(store.Immediate)

@@ -31,14 +31,14 @@ func resolveFull(t *testing.T, what, act string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = st.Close(store.Preempt, nil) })
-	r := &psRig{objRig: newObjRig(t, func(o *Options) { o.Store = st })}
+	r := newRig(t, started, with(func(o *Options) { o.Store = st }))
 	r.ok("DEFINE QLOCAL(A)")
 	r.ok("DEFINE QLOCAL(F)")
-	r.c = r.connect("app")
+	r.c = r.connectAs("app")
 	a, f := openFor(t, r.c, "A", inOut), openFor(t, r.c, "F", inOut)
 	_, err = tryPut(r.c, a, "in", 0, persistent)
 	wantRC(t, err, 0)
-	c := r.connect("app")
+	c := r.connectAs("app")
 	wantXA(t, c.XAOpen(bg, ""), XAOK)
 	x := XID{Format: 1, Global: fmt.Sprintf("%064d", 1), Branch: fmt.Sprintf("%064d", 2)}
 	wantXA(t, c.XAStart(bg, x, 0), XAOK)

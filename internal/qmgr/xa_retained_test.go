@@ -12,9 +12,9 @@ import (
 // commit, across restarts too, and none that had its copy already.
 func TestXARetainedBetween(t *testing.T) {
 	for restarts := range 3 {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		open := func() *Conn {
-			c := r.connect("app")
+			c := r.connectAs("app")
 			wantXA(t, c.XAOpen(bg, ""), XAOK)
 			return c
 		}

@@ -44,7 +44,7 @@ func (r *rig) branchWork(c *Conn, x XID) {
 
 // newXARig has two queues, and a persistent message on the first.
 func newXARig(t testing.TB) *rig {
-	r := newBoltRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "A")
 	r.define("QLOCAL", "B")
 	r.put(r.c, r.openQ(r.c, "A", inOut), "in", 0, persistent)
@@ -379,9 +379,9 @@ func TestXADisplay(t *testing.T) {
 // Retained publications change when the unit is committed, also after a restart; so do copies for subscribers.
 func TestXARetained(t *testing.T) {
 	for _, commit := range [...]bool{true, false} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		open := func() *Conn {
-			c := r.connect("app")
+			c := r.connectAs("app")
 			wantXA(t, c.XAOpen(bg, ""), XAOK)
 			return c
 		}
@@ -529,14 +529,14 @@ func TestXARecoverScan(t *testing.T) {
 // queues cannot go.
 func TestXATrigger(t *testing.T) {
 	for _, again := range [...]bool{false, true} {
-		r := newPSBoltRig(t)
+		r := newRig(t, started, onDisk)
 		for _, text := range [...]string{"DEFINE QLOCAL(INITQ)", "DEFINE PROCESS(P) APPLICID('run')",
 			"DEFINE QLOCAL(EVERY) TRIGGER TRIGTYPE(EVERY) INITQ(INITQ) PROCESS(P)",
 			"DEFINE QLOCAL(FIRST) TRIGGER TRIGTYPE(FIRST) INITQ(INITQ) PROCESS(P)"} {
 			r.ok(text)
 		}
 		initq := openFor(t, r.c, "INITQ", mqi.MQOO_INPUT_SHARED)
-		w := r.connect("app")
+		w := r.connectAs("app")
 		wantXA(t, w.XAOpen(bg, ""), XAOK)
 		e, f := openFor(t, w, "EVERY", mqi.MQOO_OUTPUT), openFor(t, w, "FIRST", mqi.MQOO_OUTPUT)
 		wantXA(t, w.XAStart(bg, xid("1"), TMNoFlags), XAOK)
@@ -559,7 +559,7 @@ func TestXATrigger(t *testing.T) {
 			r.restart(store.Preempt)
 			initq = openFor(t, r.c, "INITQ", mqi.MQOO_INPUT_SHARED)
 		}
-		o := r.connect("app")
+		o := r.connectAs("app")
 		wantXA(t, o.XAOpen(bg, ""), XAOK)
 		wantXA(t, o.XACommit(bg, xid("1"), TMNoFlags), XAOK)
 		n := 0

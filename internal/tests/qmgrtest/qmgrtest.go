@@ -4,6 +4,7 @@ package qmgrtest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -18,8 +19,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// Open creates and opens a queue manager, which the caller starts and stops. Unless o says otherwise, it is QM1, in memory,
-// with the real clock, the commands of package admin and no log.
+// Open opens a queue manager, which the caller starts and stops. It is created unless the store has one. Unless o says otherwise,
+// it is QM1, in memory, with the real clock, the commands of package admin and no log.
 func Open(o qmgr.Options) (*qmgr.Manager, error) {
 	o.Name, o.Clock, o.Log = cmp.Or(o.Name, "QM1"), cmp.Or(o.Clock, clock.Real()), cmp.Or(o.Log, new(zerolog.Nop()))
 	if o.Store == nil {
@@ -28,7 +29,7 @@ func Open(o qmgr.Options) (*qmgr.Manager, error) {
 	if registry := executor.In(&o); registry.Commands == nil {
 		registry.Commands = admin.Commands()
 	}
-	if err := qmgr.Create(o); err != nil {
+	if err := qmgr.Create(o); err != nil && !errors.Is(err, qmgr.ErrExists) {
 		return nil, err
 	}
 	return qmgr.Open(o)

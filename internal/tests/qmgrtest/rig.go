@@ -69,7 +69,6 @@ func NewRig(t testing.TB, changes ...func(*qmgr.Options)) *Rig {
 	for _, change := range changes {
 		change(&r.options)
 	}
-	r.check(qmgr.Create(r.options))
 	r.start()
 	t.Cleanup(r.stop)
 	return r
@@ -83,7 +82,7 @@ func (r *Rig) Restart() {
 }
 
 func (r *Rig) start() {
-	m, err := qmgr.Open(r.options)
+	m, err := Open(r.options)
 	r.check(err)
 	r.Manager = m
 	r.check(m.Start(context.Background()))
