@@ -84,7 +84,7 @@ func TestLocksAreWatched(t *testing.T) {
 }
 
 func TestOnlyAStartConsumesSavedMessages(t *testing.T) {
-	rule{"github.com/qmgrd/qmgrd/internal/store", "Start Replicate ReplicatePinned Salvage", "use store.Open", map[string]string{
+	rule{"github.com/qmgrd/qmgrd/internal/store", "Start Replicate Salvage", "use store.Open", map[string]string{
 		"internal/daemon/store.go internal/daemon/simulate.go": "the start of a queue manager",
 		"internal/ha/replica":                                             "the start that converts it to a replicated one",
 		"internal/daemon/qmdir/create.go":                                 "a new store, which has no saved messages",
