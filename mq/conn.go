@@ -3,6 +3,7 @@ package mq
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"time"
 
@@ -34,6 +35,10 @@ type Options struct {
 	Heartbeat    time.Duration // longest silence before the other end is asked; 0: what the channel says
 	MaxMsgLength int           // of this connection; 0: what the channel allows, up to 100 MiB
 
+	// ShortHeartbeat asks for Heartbeat although the channel's HBINT is longer, so that both ends give up a stalled link after twice that time.
+	// Only qmgrd agrees, and it cannot be combined with Reconnect.
+	ShortHeartbeat bool
+
 	// Reconnect has a connection that was lost made again (reconnect.go says what becomes of verbs); nil: it stays lost.
 	Reconnect *Reconnect
 
@@ -50,6 +55,9 @@ type Conn struct {
 
 // Connect connects to a queue manager. ctx bounds only the attempt.
 func Connect(ctx context.Context, o Options) (*Conn, error) {
+	if o.ShortHeartbeat && o.Reconnect != nil {
+		return nil, fail("MQCONNX", o.QueueManager, Reason(mqi.MQRC_OPTIONS_ERROR), errors.New("ShortHeartbeat cannot be combined with Reconnect"))
+	}
 	var reconnect *client.Reconnect
 	var flags int32
 	if r := o.Reconnect; r != nil {
@@ -63,7 +71,8 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 	}
 	core, err := client.Connect(ctx, client.Options{Addr: o.Addr, Channel: o.Channel, QueueManager: o.QueueManager, CCDT: o.CCDT.internal(),
 		User: o.User, Password: o.Password, TLS: o.TLS, ApplName: o.ApplName, Heartbeat: o.Heartbeat, MaxMsgLength: o.MaxMsgLength,
-		Reconnect: reconnect, Flags: flags, Dial: o.Dial, NewReceiver: func() client.Receiver { return newPushed() }})
+		ShortHeartbeat: o.ShortHeartbeat, Reconnect: reconnect, Flags: flags, Dial: o.Dial,
+		NewReceiver: func() client.Receiver { return newPushed() }})
 	if err != nil {
 		return nil, publicError(err)
 	}

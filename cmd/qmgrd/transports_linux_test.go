@@ -273,6 +273,38 @@ func TestStalledLinkEndsACommandThatSends(t *testing.T) {
 	}
 }
 
+func TestStalledLinkEndsACommandOnAClientChannel(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	r, ways := newConsumerRig(t)
+	r.patience = 3 * time.Minute // less than the channel's HBINT
+	way, address, _ := strings.Cut(ways[2], "--connect ")
+	link := testnet.NewLink(t, address)
+	way += "--connect " + link.Addr
+	r.mqsc("DEFINE QLOCAL(OUT)")
+	get := r.start(r.command("qmgrd get " + way + " Q --wait 600"))
+	cmd := r.command("qmgrd put " + way + " OUT --json")
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	put := r.start(cmd)
+	fmt.Fprintln(input, "a")
+	hasStatus := func(queue, status string) bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS("+queue+") ALL"), status) }
+	testnet.Eventually(t, "both commands", func() bool {
+		return hasStatus("Q", "IPPROCS(1)") && strings.Contains(put.stdout.String(), "messageId")
+	})
+	link.Mute(true, true)
+	fmt.Fprintln(input, "b")
+	if got := get.wait(); got.code == 0 {
+		t.Error(got)
+	}
+	if got := put.wait(); got.code == 0 || !strings.Contains(got.stderr, "message 2") {
+		t.Error(got)
+	}
+	testnet.Eventually(t, "the end of both", func() bool { return hasStatus("Q", "IPPROCS(0)") && hasStatus("OUT", "OPPROCS(0)") })
+}
+
 func TestReaderMayPauseForTwoMinutes(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

@@ -35,6 +35,7 @@ type Options struct {
 	TLS                         *tls.Config
 	ApplName                    string
 	Heartbeat                   time.Duration
+	ShortHeartbeat              bool // see mq.Options
 	MaxMsgLength                int
 	Reconnect                   *Reconnect
 	Dial                        func(ctx context.Context, network, addr string) (net.Conn, error)

@@ -48,6 +48,9 @@ func (l *Link) handshake(o *Options) error {
 		if h.Flags&wire.FlagError == 0 && got.Err1 == 0 {
 			l.size, l.MaxMsg = int(got.MaxTransmission), int(got.MaxMsgLength)
 			l.beat = time.Duration(got.HeartbeatIv) * time.Second
+			if o.ShortHeartbeat {
+				l.out.timeout = 2 * l.beat
+			}
 			l.in.asm.Max = l.MaxMsg + Room + o.PropertyRoom
 			l.names.qmid, l.names.channel = got.QMgrID, o.Channel
 			return nil
@@ -78,6 +81,8 @@ func proposal(o *Options) *wire.ID {
 	}
 	if o.Reconnect != nil {
 		id.QMgrID = wire.FollowsMoves
+	} else if o.ShortHeartbeat {
+		id.QMgrID = wire.ShortHeartbeat
 	}
 	if o.Heartbeat > 0 {
 		id.HeartbeatIv = int32(max(1, (o.Heartbeat+time.Second-1)/time.Second))

@@ -5,6 +5,10 @@ import (
 	"hash/crc32"
 )
 
+// ShortHeartbeat, in the QMgrID field of a client's initial data, asks qmgrd to take the client's heartbeat interval although the channel's
+// is longer.
+const ShortHeartbeat = "qmgrd-heartbeat-1"
+
 // An extension between qmgrd and its Go client, for uniform clusters.
 const (
 	// FollowsMoves, in the QMgrID field of a client's initial data, says that the client understands CodeMove.

@@ -56,12 +56,16 @@ func (f *remoteFlags) check() error {
 		needs("--tls", f.CA+f.Cert+f.ServerName+connect[f.tls], "--connect", f.addr))
 }
 
+// remoteHeartbeat ends a command and its locks within a minute if its link stalls.
+const remoteHeartbeat = 25 * time.Second
+
 // connectRemote connects to the queue manager qm; * is whichever the channel reaches.
 func connectRemote(e *cli.Env, f *remoteFlags, qm string) (*mq.Conn, error) {
 	if contexts.Selects(qm) {
 		return nil, fmt.Errorf("--connect cannot be combined with the context %s, which has its own address", qm)
 	}
-	o := mq.Options{Addr: f.addr, Channel: f.channel, QueueManager: qm, User: f.user, ApplName: "qmgrd"}
+	o := mq.Options{Addr: f.addr, Channel: f.channel, QueueManager: qm, User: f.user, ApplName: "qmgrd",
+		Heartbeat: remoteHeartbeat, ShortHeartbeat: true}
 	if f.user != "" {
 		var err error
 		if o.Password, err = password.ReadFile(f.passwordFile, e.Stdin); err != nil {
