@@ -192,6 +192,10 @@ const maxCatchUpPages = 256
 
 func (subs *Subscriptions) sendCurrentValues(b *behindSub) {
 	m := subs.m
+	retrying := b.TakeRetried()
+	if retrying { // one current value after all of them is enough
+		return
+	}
 	for range maxCatchUpPages {
 		if m.state.Load() != stateRunning || m.Alarm.Refuses(anyPut) || subs.RetainedReadable() != 0 {
 			return
@@ -265,7 +269,7 @@ func (subs *Subscriptions) putCurrentValues(u *uow, s *pubsub.Sub, ready []misse
 		if err != nil {
 			m.opt.Log.Error().Err(err).Str("topic", r.Topic).Msg("retained publications not readable")
 		}
-		if err == nil && value.Found && !r.Last.Supersedes(missed.StampOf(&value.Head.MD)) {
+		if err == nil && value.Found && !r.Last.Supersedes(missed.StampOf(value.Head.MD, value.Body)) {
 			refusal := copies.sendCurrentValue(s, r.Topic, &value.Head, value.Body)
 			if mover.Classify(refusal) != mover.Refused {
 				break

@@ -63,6 +63,12 @@ func (r till) expectCaughtUp() {
 // retry moves n dead letters to a queue, as the dead-letter handler does.
 func (r till) retry(n int, to string) {
 	r.t.Helper()
+	r.beginRetry(n, to)
+	wantRC(r.t, r.c.Commit(bg), 0)
+}
+
+func (r till) beginRetry(n int, to string) {
+	r.t.Helper()
 	h := openFor(r.t, r.c, "DLQ", mqi.MQOO_INPUT_SHARED)
 	for range n {
 		msg, err := mover.Get(bg, r.c, h, mover.Request{})
@@ -71,7 +77,6 @@ func (r till) retry(n int, to string) {
 		wantRC(r.t, err, 0)
 		wantRC(r.t, mover.Put1(bg, r.c, mover.Destination{Queue: to}, md, body, mover.PutOptions{}), 0)
 	}
-	wantRC(r.t, r.c.Commit(bg), 0)
 }
 
 func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
@@ -198,6 +203,48 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.expect("")
 			wantRC(t, publisher.Commit(bg), 0)
 			r.expect("7 7")
+			return r
+		},
+		"a retry that commits after a newer value": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5")
+			r.expect("1 2 3 4")
+			r.beginRetry(1, "TILL")
+			wantRC(t, tryPub(r.connect("publisher"), "p/a", "6", mqi.MQPMO_RETAIN), 0)
+			r.expect("6")
+			wantRC(t, r.c.Commit(bg), 0)
+			r.expect("5")
+			r.expect("6")
+			return r
+		},
+		"a retry in parts": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5 6 7")
+			r.expect("1 2 3 4")
+			for _, value := range []string{"5", "6", "7"} {
+				r.retry(1, "TILL")
+				r.expect(value)
+			}
+			return r
+		},
+		"a retry after the current value": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5 6")
+			r.expect("1 2 3 4")
+			r.expect("6")
+			r.retry(2, "TILL")
+			r.expect("5 6")
+			return r
+		},
+		"one MsgId for all publications": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			sameID := func(md *mqi.MD) { md.MsgID[0] = 1 }
+			r.retain("p/a", "1 2 3 4 5", sameID)
+			r.expect("1 2 3 4")
+			r.retain("p/a", "6", sameID)
+			r.retry(1, "TILL")
+			r.expect("6 5")
+			r.expect("6")
 			return r
 		},
 		"a restart": func(t *testing.T) till {

@@ -88,7 +88,7 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 			continue
 		}
 		if t, rc := resolver.destination(cfg, body); rc == 0 && t.q == q {
-			subs.fallBehind(&u, s, topic).Retried(retain.Number(current), missed.StampOf(md))
+			subs.fallBehind(&u, s, topic).Retried(retain.Number(current), missed.StampOf(*md, body))
 		}
 	}
 	return u.tracked

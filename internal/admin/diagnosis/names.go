@@ -37,7 +37,11 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 				cmp.Or(describeConsumers(m, o.Queue.Consumers(), true), "no consumer now"))
 		}
 	case discard.QueueFull, discard.NoSpace:
-		holder := QueueDef(m, holdingQueue(m, queue))
+		name := queue
+		if manager != "" && manager != m.Name() { // the queue manager's name leads to the transmission queue
+			name = manager
+		}
+		holder := QueueDef(m, holdingQueue(m, name))
 		if holder != nil && holder.Get("USAGE") == "XMITQ" {
 			return "transmission queue " + holder.Name
 		} else if holder != nil && holder.Name != queue {

@@ -3,6 +3,7 @@
 package missed
 
 import (
+	"hash/crc32"
 	"math"
 	"sync/atomic"
 
@@ -27,17 +28,23 @@ type Budget struct{ used atomic.Int64 }
 type Stamp struct {
 	MsgID mqi.ID
 	Put   string // PutDate and PutTime
+	Data  uint32 // a checksum, because a publisher can use one MsgId for all its publications
 }
 
 // StampOf returns the stamp of a publication or of a copy.
-func StampOf(md *mqi.MD) Stamp { return Stamp{md.MsgID, md.PutDate + md.PutTime} }
+func StampOf(md mqi.MD, body []byte) Stamp {
+	md.CodedCharSetID = mqi.OrDefaultCCSID(md.CodedCharSetID)
+	_, data, _ := mqi.SplitProps(&md, body, false) // a retry can move the properties into the body
+	return Stamp{md.MsgID, md.PutDate + md.PutTime, crc32.ChecksumIEEE(data)}
+}
 
 // Supersedes reports whether a subscriber whose last copy has this stamp has no need of the current value.
 func (last Stamp) Supersedes(current Stamp) bool { return last == current || last.Put > current.Put }
 
 // Topics is the state of one subscription. Each topic that it lists is due, or has copies in flight, or both:
 //
-//   - A copy is in flight from Begin, which precedes its put, until Settle. Of the committed copies, the latest decides whether the topic is due.
+//   - A copy is in flight from Begin, which precedes its put, until Settle. The commit of a refused or retried copy makes the topic
+//     due. That of a delivered copy ends this, unless a copy that began later has committed.
 //   - A topic is ready if it is due and has no copy in flight. Only then is the retained value known to be newer than all copies on the queue.
 //   - No copy begins during Send, so the current value is visible before any later one.
 //
@@ -51,12 +58,13 @@ type Topics struct {
 	copies   uint64 // begun so far
 	first    uint64 // the lowest number of a retained publication that it may have missed
 	unlisted uint64 // the same among those that the budget has kept out of topics; never if there are none
+	retried  bool // a retried copy has committed since TakeRetried
 	closed   bool
 }
 
 type topic struct {
 	inFlight int
-	decided  uint64 // the order of the copy that has set due
+	decided  uint64 // the highest order of a committed copy
 	due      bool   // it counts in the budget
 	last     Stamp  // of the last copy on the queue, if that was a retried dead letter
 }
@@ -122,8 +130,13 @@ func (c *Copy) Settle(committed bool) {
 	c.settled = true
 	e := t.topics[c.topic]
 	e.inFlight--
-	if committed && c.order > e.decided {
-		e.decided, e.last = c.order, c.last
+	if committed && (c.order > e.decided || c.leavesDue) {
+		e.last = c.last
+		if c.order < e.decided { // the subscriber may have had either one last
+			e.last = Stamp{}
+		}
+		e.decided = max(e.decided, c.order)
+		t.retried = t.retried || c.last != Stamp{}
 		due := c.leavesDue
 		if due {
 			t.first = min(t.first, c.number)
@@ -202,6 +215,14 @@ func (t *Topics) ready(n int) (list []Ready) {
 		}
 	}
 	return list
+}
+
+// TakeRetried reports whether a retried copy has been committed since its last call. More are likely to follow then.
+func (t *Topics) TakeRetried() (retried bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	retried, t.retried = t.retried, false
+	return retried
 }
 
 // TakeUnlisted returns the number from which retained publications may have been missed without being listed. The caller must pass
