@@ -16,7 +16,7 @@ type disk struct {
 	classOf func(*Tx) space.Class
 	notice  func(NoticeKind, string)
 	// askReplicas refuses work for which no other instance has space. It is nil unless the store is replicated.
-	askReplicas func(*Tx, space.Class, space.Cost) error
+	askReplicas func(space.Class, space.Cost) error
 
 	mu     invariants.Ranked[invariants.Leaf]
 	ledger space.Ledger
@@ -69,7 +69,7 @@ func (d *disk) admit(t *Tx, cost space.Cost) (space.Class, error) {
 
 func (d *disk) admitAs(t *Tx, class space.Class, cost space.Cost) error {
 	if d.askReplicas != nil && d.estimate().Check(class, cost) == nil {
-		if err := d.askReplicas(t, class, cost); err != nil {
+		if err := d.askReplicas(class, cost); err != nil {
 			return err
 		}
 	}

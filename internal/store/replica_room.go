@@ -21,7 +21,7 @@ type SpaceReport struct {
 // ReplicaSpace describes the disks of the replicas.
 type ReplicaSpace struct {
 	Reports []SpaceReport
-	Room    uint64 // the largest among those that run an earlier release, which report nothing else
+	Unheard bool // no replica is heard, so the quorum decides, and not the space
 }
 
 // FollowSpace makes a replica keep the space that the active instance has promised to its stop. leader may be nil.
@@ -77,7 +77,7 @@ const (
 )
 
 // askReplicas returns ErrFull unless a replica has space for the cost.
-func (r *ReplicaLog) askReplicas(t *Tx, class space.Class, cost space.Cost) error {
+func (r *ReplicaLog) askReplicas(class space.Class, cost space.Cost) error {
 	a := r.active.Load()
 	if a == nil || cost.Log == 0 && cost.Stop == 0 {
 		return nil
@@ -85,11 +85,7 @@ func (r *ReplicaLog) askReplicas(t *Tx, class space.Class, cost space.Cost) erro
 	cost.Files = 0 // the spill file is local
 	for polls := 0; ; polls++ {
 		own, replicas := r.s.disk.estimate(), a.leader.Space()
-		size := own.Disk().Stop.Needed + cost.Stop/3 + own.InProgress().Log
-		if cost.Log > 0 {
-			size += int64(encodedSize(t)) // earlier releases may copy a shared body for each queue
-		}
-		if uint64(size) < replicas.Room {
+		if replicas.Unheard {
 			return nil
 		}
 		reported, now := r.replicaHasSpace(replicas.Reports, own, class, cost)

@@ -199,7 +199,7 @@ func TestShortageDuringTheRestoreLeavesAllMessagesToAReplica(t *testing.T) {
 		h, disk := smallDisk(t)
 		h.saveHigh(40, 100_000)
 		h.ok(h.convert())
-		h.activateWith(&ReplicaSpace{Room: 1 << 40, Reports: []SpaceReport{{Measurement: space.Measurement{Free: replicaFree}}}})
+		h.activateWith(&ReplicaSpace{Unheard: true, Reports: []SpaceReport{{Measurement: space.Measurement{Free: replicaFree}}}})
 		isSpill := func(name string) bool { return strings.Contains(name, spillName) }
 		disk.Set(&errfs.Rule{Kind: errfs.Write, N: 25, Sticky: true, Err: syscall.ENOSPC, Match: isSpill})
 		err := h.RestoreSaved(t.Context())

@@ -549,4 +549,4 @@ func TestReplicaLogWaitsForItsCheckpoints(t *testing.T) {
 	h.requireSeqs(append(want, 21)...)
 }
 
-func ampleReplicaSpace() *ReplicaSpace { return &ReplicaSpace{Room: 1 << 40} }
+func ampleReplicaSpace() *ReplicaSpace { return &ReplicaSpace{Unheard: true} }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -128,7 +127,7 @@ func (n *Node) settled() uint64 {
 
 // measurePeerRoom collects the space that the voting replicas have. While none is heard the question is the quorum, not the space.
 func (n *Node) measurePeerRoom() {
-	room, known := uint64(0), false
+	known := false
 	var reports []store.SpaceReport
 	for _, name := range n.net.names {
 		if r, heard := n.net.reportOf(name); heard && n.members.named(name) == (member{name, r.ID, true}) && r.Phase == phaseMember {
@@ -138,10 +137,7 @@ func (n *Node) measurePeerRoom() {
 			}
 		}
 	}
-	if !known {
-		room = math.MaxUint64
-	}
-	n.peerSpace.Store(&store.ReplicaSpace{Reports: reports, Room: room})
+	n.peerSpace.Store(&store.ReplicaSpace{Reports: reports, Unheard: !known})
 }
 
 // checkRoom ends the term of a leader that is the only instance with a full disk, unless that would lose NPMCLASS(HIGH) messages.
