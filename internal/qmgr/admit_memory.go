@@ -189,13 +189,14 @@ type criticalMark struct {
 	undone int // puts from first on that were backed out
 }
 
-// putUndone is called with the queue's lock.
-func (mark *criticalMark) putUndone(seq store.Seq) {
-	if seq >= mark.first {
+// dropPut removes an uncommitted put, which does not count as sent. The caller holds the queue's lock.
+func (q *Queue) dropPut(slot uint32) {
+	if mark := &q.critical; q.msgs.At(slot).Seq >= mark.first {
 		mark.undone++
 	} else {
 		mark.depth--
 	}
+	q.msgs.Drop(slot)
 }
 
 // lateReply is a put that admitLateReply has counted.

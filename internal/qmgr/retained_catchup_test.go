@@ -210,7 +210,7 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.retain("p/a", "1 2 3 4 5")
 			r.expect("1 2 3 4")
 			r.beginRetry(1, "TILL")
-			wantRC(t, tryPub(r.connect("publisher"), "p/a", "6", mqi.MQPMO_RETAIN), 0)
+			wantRC(t, tryPub(r.connectAs("publisher"), "p/a", "6", mqi.MQPMO_RETAIN), 0)
 			r.expect("6")
 			wantRC(t, r.c.Commit(bg), 0)
 			r.expect("5")

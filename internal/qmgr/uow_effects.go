@@ -260,7 +260,7 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 		e := b.q.msgs.At(p.slot)
 		if why, rejected := b.q.rejects(e.Seq); rejected || u.dropsPuts {
 			late.Remove(b.q.qid, e.Seq, e.Logged())
-			b.q.msgs.Drop(p.slot)
+			b.q.dropPut(p.slot)
 			b.q.discarded(why, 1)
 			continue
 		}
@@ -332,8 +332,7 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 			late.Remove(b.q.qid, b.q.msgs.At(p.slot).Seq, false)
 		}
 		b.shown++
-		b.q.critical.putUndone(b.q.msgs.At(p.slot).Seq)
-		b.q.msgs.Drop(p.slot)
+		b.q.dropPut(p.slot)
 	}
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]

@@ -49,7 +49,7 @@ func (m *Manager) endDetours(u *uow) {
 		}
 		u.puts[i].cancelled, u.cancelled = true, true
 		u.tx.CancelPut(d.at.q.qid, d.at.seq)
-		d.at.q.under(func() { d.at.q.msgs.Drop(d.at.slot) })
+		d.at.q.under(func() { d.at.q.dropPut(d.at.slot) })
 	}
 }
 

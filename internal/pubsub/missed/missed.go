@@ -58,7 +58,7 @@ type Topics struct {
 	copies   uint64 // begun so far
 	first    uint64 // the lowest number of a retained publication that it may have missed
 	unlisted uint64 // the same among those that the budget has kept out of topics; never if there are none
-	retried  bool // a retried copy has committed since TakeRetried
+	retried  bool   // a retried copy has committed since TakeRetried
 	closed   bool
 }
 
