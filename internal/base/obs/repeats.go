@@ -1,6 +1,8 @@
 package obs
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +29,7 @@ type Repeats struct {
 type repeat struct {
 	written, left int
 	stop          func() bool
+	sum           func(left int)
 }
 
 // NewRepeats makes one; the zero value is not usable.
@@ -45,7 +48,7 @@ func (r *Repeats) Allow(kind string, sum func(left int)) bool {
 		k = r.kinds[kind]
 	}
 	if k == nil {
-		k = &repeat{}
+		k = &repeat{sum: sum}
 		k.stop = r.clock.AfterFunc(repeatEvery, func() { r.end(kind, sum) }).Stop
 		r.kinds[kind] = k
 	}
@@ -68,12 +71,21 @@ func (r *Repeats) end(kind string, sum func(left int)) {
 	}
 }
 
-// Close forgets what was counted; nothing is written any more.
+// Close ends the minute of every kind at once, so that a stop loses no summary.
 func (r *Repeats) Close() {
+	kinds := r.takeAll()
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		k := kinds[kind]
+		k.stop()
+		if k.left > 0 {
+			k.sum(k.left)
+		}
+	}
+}
+
+func (r *Repeats) takeAll() (kinds map[string]*repeat) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for kind, k := range r.kinds {
-		k.stop()
-		delete(r.kinds, kind)
-	}
+	kinds, r.kinds = r.kinds, map[string]*repeat{}
+	return kinds
 }

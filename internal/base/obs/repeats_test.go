@@ -39,6 +39,9 @@ func TestRepeats(t *testing.T) {
 		t.Errorf("after a minute %d of 11 written", n)
 	}
 	r.Close()
+	if left := <-sums; left != 11-repeatBurst {
+		t.Errorf("Close summed up %d", left)
+	}
 	clk.Advance(repeatEvery)
 	select {
 	case left := <-sums:

@@ -81,5 +81,5 @@ func (l *Ledger) Source(qmgr string) obs.Source {
 	}
 }
 
-// Close stops the timers of the log limit.
+// Close logs the summaries that are due, and stops their timers.
 func (l *Ledger) Close() { l.repeats.Close() }
