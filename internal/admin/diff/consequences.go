@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -28,6 +29,13 @@ type Consequences struct {
 // The caller has checked that id has DSP on the queue manager.
 func (s *Service) Consequences(ctx context.Context, id auth.Identity, c *attr.Command) (_ *Consequences, err error) {
 	const hiddenLine = "The command concerns objects that you may not display."
+	// Other commands, with LIKE or TOQLOCAL, could reveal an object that the user may not display.
+	if c.Verb != "DELETE" && c.Verb != "ALTER" && (c.Verb != "SET" || c.Object != "AUTHREC") {
+		return nil, errors.New("only DELETE, ALTER and SET AUTHREC can be tried alone; use qmgrd diff for other commands")
+	}
+	if !s.needsTrial(c) {
+		return &Consequences{Lines: []string{}}, nil
+	}
 	viewer := executor.NewViewer(s.manager, id)
 	if !viewer.Sees(c.Kind, c.Name) {
 		return &Consequences{Lines: []string{hiddenLine}}, nil
@@ -61,6 +69,19 @@ func (s *Service) Consequences(ctx context.Context, id auth.Identity, c *attr.Co
 		lines = append(lines, hiddenLine)
 	}
 	return &Consequences{Lines: lines}, ctx.Err()
+}
+
+// needsTrial reports whether a command can have consequences. The others are spared the copy of all definitions.
+func (s *Service) needsTrial(c *attr.Command) bool {
+	if c.Verb != "ALTER" {
+		return c.Object != "SUB" // no definition names a subscription, and it has no authority records
+	}
+	if o := s.manager.Lookup(objdef.ClassOf(c.Kind), c.Name); o != nil {
+		if d := o.Def(); d != nil && d.Get("QSGDISP") == "COPY" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.Params, func(p attr.Param) bool { return namesAnObject(p.Key) })
 }
 
 // linesOf returns the first warnings and consequences of a report, made safe for a terminal.
@@ -124,7 +145,12 @@ func (t *trial) inheritance(topic *objdef.Def) string {
 		}
 	}
 	name := topic.Get("TOPICSTR")
-	text := fmt.Sprintf("Topic '%.200s' takes its attributes from TOPIC(%s)", name, t.scratch.Manager().Subscriptions().TopicPath(name)[0])
+	parent := t.scratch.Manager().Subscriptions().TopicPath(name)[0]
+	source := "TOPIC(" + parent + ")"
+	if o := t.scratch.Manager().Lookup(objdef.ClassTopic, parent); o != nil && t.hides(o.Def()) {
+		source = "the topic object above it"
+	}
+	text := fmt.Sprintf("Topic '%.200s' takes its attributes from %s", name, source)
 	if len(settings) > 0 {
 		text += " instead of " + strings.Join(settings, " ")
 	}

@@ -105,3 +105,40 @@ func TestConsequencesAreLimitedAndNameOnlyWhatTheUserMayDisplay(t *testing.T) {
 		}
 	}
 }
+
+func TestConsequencesRevealNoHiddenObjectThatACommandLeadsTo(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{}, strings.Split(grants, "\n")...)
+	qmgrtest.MustRun(t, m, "x", "ALTER QLOCAL(APP.SECRET) BOQNAME(HIDDEN)")
+	qmgrtest.MustRun(t, m, "x", "SET AUTHREC OBJTYPE(TOPIC) PROFILE(SPORT) GROUP('readers') AUTHADD(DSP)")
+	reader := auth.Identity{User: "ann", Groups: []string{"readers"}}
+	for _, command := range []string{"DEFINE QLOCAL(FEED) LIKE(APP.SECRET) REPLACE", "MOVE QLOCAL(FEED) TOQLOCAL(HUB)"} {
+		c, syntax := mqsc.ParseCommand(command)
+		if syntax != nil {
+			t.Fatal(syntax)
+		}
+		if got, err := serviceOf(m).Consequences(t.Context(), reader, c); err == nil {
+			t.Errorf("%s was tried: %q", command, got)
+		}
+	}
+	got := fmt.Sprint(consequences(t, m, reader, "DELETE TOPIC(SPORT)"))
+	if strings.Contains(got, "TOPIC(NEWS)") || !strings.Contains(got, "from the topic object above it instead of PUB(DISABLED)") {
+		t.Error(got)
+	}
+}
+
+func TestOnlyACommandThatCanHaveConsequencesCopiesTheDefinitions(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{}, strings.Split(grants, "\n")...)
+	for command, want := range map[string]int{"ALTER QLOCAL(APP.A) MAXDEPTH(1)": 0, "ALTER QMGR MAXUMSGS(9)": 0, "DELETE SUB(READER)": 0,
+		"ALTER QLOCAL(APP.A) BOQNAME(MISSING)": 1, "ALTER QMGR DEADQ(MISSING)": 1, "ALTER SUB(READER) DEST(APP.A)": 1,
+		"DELETE QLOCAL(HUB)": 1} {
+		c, syntax := mqsc.ParseCommand(command)
+		if syntax != nil {
+			t.Fatal(syntax)
+		}
+		copies := 0
+		service := diff.New(m, func() []executor.Command { copies++; return admin.Commands() })
+		if _, err := service.Consequences(t.Context(), auth.System("x"), c); err != nil || copies != want {
+			t.Errorf("%s: %d copies, %v", command, copies, err)
+		}
+	}
+}

@@ -23,6 +23,16 @@ var references = []struct {
 	{"QNAME", objdef.ClassQueue},
 }
 
+// namesAnObject reports whether setting an attribute can cause a warning of warnOfMissingNames.
+func namesAnObject(keyword string) bool {
+	for _, ref := range references {
+		if ref.keyword == keyword {
+			return true
+		}
+	}
+	return keyword == "PARENT"
+}
+
 // holders are the classes that have those attributes.
 var holders = []objdef.Class{objdef.ClassQmgr, objdef.ClassQueue, objdef.ClassChannel, objdef.ClassTopic, objdef.ClassSub, graph.ClassNode}
 
