@@ -14,8 +14,8 @@ const (
 	maxBatchBytes = 4 << 20
 )
 
-// Without a sync for each message, puts can overtake a consumer that keeps up with single commits. So each message adds
-// batchGraceEach to the time for which a put may wait for a full queue.
+// Without a sync for each message, puts can overtake a consumer that keeps up with single commits. So each sync that is saved
+// adds batchGraceEach to the time for which a put may wait for a full queue.
 const (
 	batchGraceEach    = time.Millisecond
 	maxBatchGrace     = time.Second
@@ -73,7 +73,6 @@ func (b *Batch) Keep(size int) error {
 	unit, err := b.conn.Detach()
 	if err == nil {
 		b.units, b.bytes = append(b.units, unit), b.bytes+size
-		b.grace = min(b.grace+batchGraceEach, maxBatchGrace)
 	}
 	return err
 }
@@ -106,6 +105,7 @@ func (b *Batch) Commit() error {
 		b.failed = len(units)
 		return b.failure
 	}
+	b.grace = min(b.grace+time.Duration(len(units)-1)*batchGraceEach, maxBatchGrace)
 	for _, f := range after {
 		f()
 	}

@@ -60,3 +60,24 @@ func TestBatchWaitsForAConsumerThatItHasOvertaken(t *testing.T) {
 	wantRC(t, <-done, 0)
 	r.wantDepths(map[string]int{"A": 20, "DLQ": 0})
 }
+
+// Each refused put commits the batch, so no sync is saved and no consumer overtaken.
+func TestBatchDoesNotWaitForAQueueThatStaysFull(t *testing.T) {
+	r := newDeadRig(t)
+	r.OK("ALTER QLOCAL(A) MAXDEPTH(0)")
+	for range 50 {
+		r.bury("a", "A", mqi.MQRC_Q_FULL)
+	}
+	done := make(chan error, 1)
+	go func() { done <- r.run(t.Context(), "WAIT(NO)\nACTION(RETRY)\nACTION(DISCARD)") }()
+	for !r.Clock.Waits(r.Clock.Now().Add(10 * time.Millisecond)) {
+		select {
+		case err := <-done:
+			wantRC(t, err, 0)
+			r.wantDepths(map[string]int{"A": 0, "DLQ": 0})
+			return
+		case <-time.After(time.Millisecond):
+		}
+	}
+	t.Fatal("the handler waits")
+}
