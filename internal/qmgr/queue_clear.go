@@ -26,7 +26,7 @@ func (q *Queue) Clear(ctx context.Context) error {
 			size /= 10
 			membudget.Brake(0)
 		}
-		n, err := q.clearBatch(by, DiscardLimitOf(ctx), size)
+		n, err := q.clearBatch(by, DiscardLimitOf(ctx), size, total == 0)
 		total += n
 		if errors.Is(err, backend.ErrTaken) && ctx.Err() == nil { // another member removed one of them
 			continue
@@ -38,7 +38,7 @@ func (q *Queue) Clear(ctx context.Context) error {
 }
 
 // clearBatch removes some messages, and says how many.
-func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int) (int, error) {
+func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int, first bool) (int, error) {
 	u := &uow{}
 	defer q.m.leftover(u)
 	var rc mqi.RC
@@ -58,6 +58,9 @@ func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int) (i
 	n := len(u.gets) // the commit takes shared gets out of u
 	if n == 0 {
 		return 0, nil
+	}
+	if first && n == size { // more commits may follow
+		q.m.opt.Changes.Discarding(by, q.obj.Name)
 	}
 	q.traceRemovals(u, trace.Clear, trace.Party{Application: cmp.Or(by.Application, by.Origin), User: by.User, Address: by.Address, PID: by.PID})
 	if err := q.m.commit(u); err != nil {

@@ -29,6 +29,8 @@ const (
 	Start   Action = "start"
 	Stop    Action = "stop"
 	Refresh Action = "refresh"
+
+	BeginDiscard Action = "begin-discard" // the Discard that follows has the count, unless the queue manager fails first
 )
 
 // Actor is who made a change, and by which way.

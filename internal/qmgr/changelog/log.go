@@ -89,6 +89,11 @@ func (l *Log) Definition(by Actor, old, next *objdef.Def, discarded int) {
 	}
 }
 
+// Discarding precedes the first of several commits that discard messages of a queue, so that a failure between them leaves an entry.
+func (l *Log) Discarding(by Actor, queue string) {
+	l.Record(by, Entry{Action: BeginDiscard, Type: "QLOCAL", Name: queue})
+}
+
 // Discarded records that a command has discarded messages, if it has.
 func (l *Log) Discarded(by Actor, kind, name string, messages int) {
 	if messages > 0 {

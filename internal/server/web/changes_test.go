@@ -3,6 +3,8 @@ package web
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
@@ -42,6 +45,73 @@ func TestAuthorityOverTheQueueManagerOpensNeitherTraceNorDrift(t *testing.T) {
 	for path, method := range map[string]string{"trace": http.MethodPost, "drift": http.MethodPost} {
 		if w := request(s, false, method, "/qmgrd/"+path, "", ""); w.Code != http.StatusForbidden {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
+		}
+	}
+}
+
+// streamRecorder can take a streamed reply.
+type streamRecorder struct{ *httptest.ResponseRecorder }
+
+func (streamRecorder) EnableFullDuplex() error { return nil }
+
+// A kill between two commits must not leave a removal without an entry.
+func TestRemovalIsInTheChangeLogBeforeItsFirstCommit(t *testing.T) {
+	for _, c := range []struct {
+		depth      int
+		path, body string
+		want       string // each entry's action and count, and the messages that were on the queue when it was written
+	}{
+		{250, "/qmgrd/messages/delete?queue=Q", `{"all":true}`, "begin-discard 0 250;discard 250 0;"},
+		{2, "/qmgrd/messages/delete?queue=Q", `{"all":true,"limit":0}`, ""},
+		{2, "/qmgrd/messages/delete?queue=Q", `{"all":true,"text":"none"}`, ""},
+		{10_001, "", "", "begin-discard 0 10001;discard 10001 0;"},
+		{2, "", "", "discard 2 0;"},
+	} {
+		var queue *qmgr.Queue
+		var stored []int
+		log := changelog.New(t.TempDir(), changelog.FileSize, func() time.Time {
+			if queue != nil {
+				n := 0
+				for range queue.Messages() {
+					n++
+				}
+				stored = append(stored, n)
+			}
+			return time.Now()
+		}, func(err error) { t.Error(err) })
+		defer log.Close()
+		s := newServer(t, func(o *qmgr.Options) { o.Changes = log })
+		s.opt.Changes = log
+		s = New(s.opt)
+		qmgrtest.MustRun(t, s.opt.Manager, "mqm", "DEFINE QLOCAL(Q) MAXDEPTH(20000)")
+		conn, err := s.opt.Manager.Connect(t.Context(), auth.System("app"), qmgr.ConnectOptions{})
+		check(t, err)
+		for range c.depth {
+			od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+			od.ObjectName = "Q"
+			check(t, conn.Put1(t.Context(), &od, &md, &pmo, nil))
+		}
+		queue = s.opt.Manager.Lookup(qmgr.ClassQueue, "Q").Queue
+		if c.path == "" {
+			qmgrtest.MustRun(t, s.opt.Manager, "mqm", "CLEAR QLOCAL(Q)")
+		} else {
+			r := httptest.NewRequestWithContext(exchange.WithIdentity(t.Context(), auth.System("mqm")), http.MethodPost,
+				"http://localhost"+c.path, strings.NewReader(c.body))
+			r.Header.Set("ibm-mq-rest-csrf-token", "")
+			r.Header.Set("Content-Type", "application/json")
+			w := streamRecorder{httptest.NewRecorder()}
+			if s.http.Handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+				t.Fatalf("%s: %d %s", c.body, w.Code, w.Body)
+			}
+		}
+		page, err := log.Read(changelog.Query{Object: "Q", Limit: 9})
+		check(t, err)
+		got := ""
+		for i, e := range page.Entries[1:] { // after the definition
+			got += fmt.Sprintf("%s %d %d;", e.Action, e.Messages, stored[i])
+		}
+		if got != c.want {
+			t.Errorf("%d messages, %q: %q, want %q", c.depth, c.body, got, c.want)
 		}
 	}
 }

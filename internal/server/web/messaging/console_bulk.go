@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/move"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -46,12 +47,14 @@ type bulk struct {
 	bulkRequest
 	api.Totals
 	s        *Service
+	actor    changelog.Actor
 	matches  mark                        // of a count
 	groups   map[api.DeadLetterCount]int // likewise; the keys have no Count
 	batch    *qmgr.Batch
 	route    move.Route
 	out      *exchange.Lines
 	reported time.Time
+	deleting bool // the change log says so
 }
 
 // bulkAction is what to do with the message under the browse cursor.
@@ -118,6 +121,14 @@ func problemOf(err error) error {
 	return err
 }
 
+func actorOf(r *http.Request) changelog.Actor {
+	actor := exchange.ActorOf(r)
+	if r.URL.Query().Get("appl") == api.ApplRepair {
+		actor.Origin = api.ApplRepair
+	}
+	return actor
+}
+
 func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) error {
 	action := bulkActions[name]
 	if action.options == removing {
@@ -129,7 +140,7 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	}
 	defer x.close()
 	req, err := s.readBulkRequest(r, name)
-	b := &bulk{messageCursor: x, bulkRequest: req, s: s, batch: x.c.NewBatch(), groups: map[api.DeadLetterCount]int{}}
+	b := &bulk{messageCursor: x, bulkRequest: req, s: s, actor: actorOf(r), batch: x.c.NewBatch(), groups: map[api.DeadLetterCount]int{}}
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
 	}
@@ -162,11 +173,7 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		b.Mark, b.Totals.DeadLetters = s.formatMark(b.matches.complete()), largestFirst(b.groups)
 	}
 	if name == "delete" {
-		actor := exchange.ActorOf(r)
-		if r.URL.Query().Get("appl") == api.ApplRepair {
-			actor.Origin = api.ApplRepair
-		}
-		s.opt.Changes.Discarded(actor, "QLOCAL", x.resolved, b.Done)
+		s.opt.Changes.Discarded(b.actor, "QLOCAL", x.resolved, b.Done)
 	}
 	if action.options == removing && exchange.Audited(r) {
 		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf(
@@ -337,6 +344,10 @@ func (b *bulk) download(ctx context.Context, _ console.Message) error {
 }
 
 func (b *bulk) delete(ctx context.Context, _ console.Message) error {
+	if !b.deleting {
+		b.deleting = true
+		b.s.opt.Changes.Discarding(b.actor, b.resolved)
+	}
 	err := b.batch.Try(ctx, func() error {
 		md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG)
 		_, _, err := b.c.Get(ctx, b.h, md, gmo, 0)
