@@ -112,7 +112,11 @@ func (s *script) runFile(ctx context.Context) error {
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { f.Close() })() // it may be a pipe
-	if err := s.run(ctx, s.startup.withSources(s.name, f)); err != nil {
+	var text io.Reader = f
+	if s.auto {
+		text = s.startup.withRestrictionsReadable(s.name, f)
+	}
+	if err := s.run(ctx, s.startup.withSources(s.name, text)); err != nil {
 		return err
 	}
 	s.startup.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("startup script completed")

@@ -1,13 +1,16 @@
 package daemon
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
@@ -15,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // TextWarnings names the files of a start that are not UTF-8, or have other line ends than LF or CRLF.
@@ -40,7 +44,7 @@ func TextWarnings(dataDir, qm string) (warnings []string) {
 			warnings = append(warnings, "the start-up scripts were not checked: "+err.Error())
 		}
 		for _, name := range scripts {
-			if err := checkScriptText(name); err != nil {
+			if err := checkScriptText(name, qm); err != nil {
 				warnings = append(warnings, fmt.Sprintf("start-up script %s: %v", name, err))
 			}
 		}
@@ -48,17 +52,55 @@ func TextWarnings(dataDir, qm string) (warnings []string) {
 	return warnings
 }
 
-// checkScriptText names the first command of a script that will fail for its encoding, or for that of its ESQL.
-func checkScriptText(name string) error {
-	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
-		return err
+// hasMisencodedRestriction reports whether a script has a command that may restrict access, and would fail for its encoding.
+func hasMisencodedRestriction(script []byte, qm string) bool {
+	lines := mqsc.NewReader(bytes.NewReader(script), nil)
+	anyExists := func(objdef.Class, string) bool { return true }
+	for {
+		line, err := lines.Next()
+		if err != nil {
+			return false // the run reports any other error than the end
+		}
+		for _, src := range line.Commands {
+			if src.CheckForm() != nil && mayRestrictAccess(src, qm, anyExists) {
+				return true
+			}
+		}
 	}
-	f, err := os.Open(name)
+}
+
+// withRestrictionsReadable returns an automatic script, decoded as in 0.9.0 if it could otherwise only stop the start or leave access open.
+func (up *startup) withRestrictionsReadable(name string, f *os.File) io.Reader {
+	script, err := readIfRegular(name)
+	if err != nil || !hasMisencodedRestriction(script, up.opt.Name) {
+		return f
+	}
+	up.log.Warn().Str(obs.FieldAMQ, "AMQ8940E").Str("file", name).Msgf("%s: %v", name, errGuessedScript)
+	return strings.NewReader(textfile.DecodeLegacy(script))
+}
+
+var errGuessedScript = errors.New("a command that may restrict access is not UTF-8 with LF or CRLF line ends, so the script's encoding is " +
+	"guessed; convert it, for example with iconv -f WINDOWS-1252 -t UTF-8")
+
+// readIfRegular returns nothing for a pipe, which can be read only once.
+func readIfRegular(name string) ([]byte, error) {
+	info, err := os.Stat(name)
+	if err != nil || !info.Mode().IsRegular() {
+		return nil, err
+	}
+	return os.ReadFile(name)
+}
+
+// checkScriptText names the first command of a script that will fail for its encoding, or for that of its ESQL.
+func checkScriptText(name, qm string) error {
+	script, err := readIfRegular(name)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	lines := mqsc.NewReader(mqsc.AttachSources(f, paths.OpenBeside(name), func(error) {}), nil)
+	if hasMisencodedRestriction(script, qm) {
+		return errGuessedScript
+	}
+	lines := mqsc.NewReader(mqsc.AttachSources(bytes.NewReader(script), paths.OpenBeside(name), func(error) {}), nil)
 	for {
 		line, err := lines.Next()
 		if errors.Is(err, io.EOF) {

@@ -271,7 +271,7 @@ func (ed *editor) compile(d *objdef.Def) *attr.Reply {
 		return rejectf("%v", err)
 	}
 	if err := esql.CheckForm(file); err != nil {
-		return rejectf("%s, %v", source.File, err)
+		return rejectf("%s, %v. If the command comes from an export of 0.9.0, export again with this release", source.File, err)
 	}
 	program := esql.Link([]esql.Source{source}, esql.Options{})
 	if err := program.SyntaxError(); err != nil {

@@ -40,7 +40,7 @@ var networkNotices = map[string]Notice{
 		"Check SYSTEM.INTER.QMGR.PUBS and the queues of the subscribers."},
 	"AMQ5857": {"A publish/subscribe control message cannot be processed.",
 		"Remove the cause, then run REFRESH QMGR TYPE(PROXYSUB)."},
-	"AMQ5867": {"A global clear was not sent to a neighbor that has an earlier version, or has not answered yet.",
+	"AMQ5867": {"A global clear was not sent to a neighbor that has not answered yet.",
 		"Run CLEAR TOPICSTR on that queue manager and on those beyond it."},
 	"AMQ5868": {"A retained publication was passed on to other queue managers, but could not be retained here.",
 		"Repair SYSTEM.RETAINED.PUB.QUEUE, then run REFRESH QMGR TYPE(PROXYSUB)."},
