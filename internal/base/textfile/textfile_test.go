@@ -28,8 +28,8 @@ func TestOtherFormsAreRefusedButStillLoadWhenStored(t *testing.T) {
 		"a\ré\r":                          ErrLoneCR,
 		"a\né\n\x1a":                      ErrCtrlZ,
 		"a\n\xe9\n":                       ErrEncoding,
-		"a\x00\r\x00\n\x00\xe9\x00\n\x00": ErrEncoding,
-		"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00\xe9\x00\x00\x00\n\x00\x00\x00": ErrEncoding,
+		"a\x00\r\x00\n\x00\xe9\x00\n\x00": ErrNUL,
+		"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00\xe9\x00\x00\x00\n\x00\x00\x00": ErrNUL,
 	} {
 		if err := CheckLines(Normalize([]byte(data)), INIComment); !errors.Is(err, want) {
 			t.Errorf("%q: %v, want %v", data, err, want)
@@ -42,9 +42,10 @@ func TestOtherFormsAreRefusedButStillLoadWhenStored(t *testing.T) {
 
 func TestCommentMayHaveAnyBytesButNoLineEnd(t *testing.T) {
 	for text, want := range map[string]string{
-		"# \xcf\xf0\x1a\nok\n":   "<nil>",
-		"# gr\xfcn\nk=gr\xfcn\n": "line 2: the text is not UTF-8; convert it from its encoding, for example with iconv",
-		"ok\n# note\rk=v\r":      "line 2: a line ends with a carriage return alone",
+		"# \xcf\xf0\x1a\nok\n":     "<nil>",
+		"# gr\xfcn\nk=gr\xfcn\n":   "line 2: the text is not UTF-8; convert it from its encoding, for example with iconv",
+		"k\x00=\x00\xfc\x00\n\x00": "line 1: the text has NUL bytes, so it is probably UTF-16 without a byte-order mark",
+		"ok\n# note\rk=v\r":        "line 2: a line ends with a carriage return alone",
 	} {
 		if got := fmt.Sprint(CheckLines(text, INIComment)); !strings.HasPrefix(got, want) {
 			t.Errorf("%q: %s", text, got)

@@ -279,7 +279,9 @@ func (l *lexer) wordOrPunct(t *token) {
 	if !strings.ContainsRune("()[]{}.,;:=<>+-*/", r) || r == utf8.RuneError {
 		t.kind = tBad
 		switch r {
-		case utf8.RuneError, 0:
+		case 0:
+			t.text = textfile.ErrNUL.Error()
+		case utf8.RuneError:
 			t.text = textfile.ErrEncoding.Error()
 		case '\x1a':
 			t.text = textfile.ErrCtrlZ.Error()
