@@ -11,11 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // LogCommand returns qmgrd log.
@@ -65,5 +67,19 @@ func readLog(e *cli.Env, dataDir, qm string, reader *obs.ErrorLogReader) error {
 			return err
 		}
 	}
-	return cl.ErrorLog(e.Ctx, reader)
+	if err = cl.ErrorLog(e.Ctx, reader); reader.Follow {
+		return endOfFollow(err)
+	}
+	return err
+}
+
+// endOfFollow explains a lost link or a stop, which a --follow of the files would outlast.
+func endOfFollow(err error) error {
+	const advice = "--follow does not reconnect, so run it again with --since"
+	if link, ok := errors.AsType[*adminsock.LinkError](err); ok && link.Outcome != "" {
+		link.Outcome = "the queue manager may have stopped; " + advice
+	} else if failure, ok := errors.AsType[*api.Failure](err); ok && failure.ID == "MQWB9111E: " {
+		return fmt.Errorf("%w; %s", err, advice)
+	}
+	return err
 }
