@@ -3,36 +3,104 @@ package dlq
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
+// maxDestinations limits the destinations that a Retrier remembers.
+const maxDestinations = 10_000
+
 // Retry moves the message under the browse cursor to the destination in its MQDLH, as ACTION(RETRY) does. The queue must
 // also be open for input with MQOO_SAVE_ALL_CONTEXT. After an error the caller must back out.
 func Retry(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) error {
-	one := c.NewBatch()
-	return cmp.Or(RetryInBatch(ctx, c, in, one), one.Commit())
+	r := Retrier{Conn: c, Source: in, Batch: c.NewBatch()}
+	return cmp.Or(r.One(ctx), r.Batch.Commit())
 }
 
-// RetryInBatch is Retry that leaves the commit to a batch.
-func RetryInBatch(ctx context.Context, c *qmgr.Conn, in qmgr.Handle, b *qmgr.Batch) (err error) {
+// Retrier retries the dead letters of one command with One, or checks them with Check.
+type Retrier struct {
+	Conn   *qmgr.Conn
+	Source qmgr.Handle
+	Batch  *qmgr.Batch
+
+	results map[mover.Destination]error
+}
+
+// One is Retry that leaves the commit to the batch. It does not try a destination again that has failed the authority check,
+// because each refusal is logged.
+func (r *Retrier) One(ctx context.Context) error {
 	// Browse first, because backing out the get of an ordinary message would raise its backout count.
-	m, err := mover.Get(ctx, c, in, mover.Request{Options: mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_FAIL_IF_QUIESCING})
-	if err != nil {
+	d, to, err := r.browse(ctx, mover.Request{})
+	if err = cmp.Or(err, r.results[to]); err != nil {
 		return err
 	}
-	d := &deadMessage{md: m.MD, body: m.Data}
-	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
-		return mqi.Wrap("read", "MQDLH", mqi.MQRC_DLH_ERROR, err)
-	}
-	h := deadHandler{c: c, batch: b, in: in}
+	h := deadHandler{c: r.Conn, batch: r.Batch, in: r.Source}
 	if err = h.remove(ctx); err != nil {
 		return err
 	}
-	if rc, _ := h.put(ctx, d, &deadRule{action: deadRetry}, d.dlh.DestQName, d.dlh.DestQMgrName); rc != 0 {
-		return mqi.E("MQPUT1", queueAt(d.dlh.DestQName, d.dlh.DestQMgrName), rc)
+	rc, _ := h.put(ctx, d, &deadRule{action: deadRetry}, to.Queue, to.QMgr)
+	if rc == 0 {
+		return r.Batch.Keep(len(d.body))
 	}
-	return b.Keep(len(d.body))
+	err = mqi.E("MQPUT1", queueAt(to.Queue, to.QMgr), rc)
+	if rc == mqi.MQRC_NOT_AUTHORIZED || rc == mqi.MQRC_SECURITY_ERROR {
+		r.remember(to, err)
+	}
+	return err
+}
+
+// Check says why One would fail, as far as opening the destination shows. It opens each destination once, and changes nothing.
+func (r *Retrier) Check(ctx context.Context) error {
+	_, to, err := r.browse(ctx, mover.Request{Limit: mqi.MQDLH_LENGTH_1})
+	if err != nil {
+		return err
+	}
+	err, known := r.results[to]
+	if !known {
+		err = r.open(ctx, to)
+		r.remember(to, err)
+	}
+	return err
+}
+
+func (r *Retrier) open(ctx context.Context, to mover.Destination) error {
+	od := to.Descriptor()
+	od.DynamicQName = "" // so that a model queue creates no queue
+	h, err := r.Conn.Open(ctx, od, mqi.MQOO_OUTPUT|mqi.MQOO_PASS_ALL_CONTEXT|mqi.MQOO_FAIL_IF_QUIESCING)
+	rc := mover.Reason(err)
+	switch rc {
+	case 0:
+		return r.Conn.Close(ctx, h, mqi.MQCO_NONE)
+	case mqi.MQRC_DYNAMIC_Q_NAME_ERROR:
+		rc = mqi.MQRC_Q_TYPE_ERROR // as MQPUT1 reports a model queue
+	}
+	return mqi.E("MQOPEN", queueAt(to.Queue, to.QMgr), rc)
+}
+
+func (r *Retrier) remember(to mover.Destination, result error) {
+	if r.results == nil || len(r.results) >= maxDestinations {
+		r.results = map[mover.Destination]error{}
+	}
+	r.results[to] = result
+}
+
+// browse reads the dead letter under the cursor.
+func (r *Retrier) browse(ctx context.Context, get mover.Request) (d *deadMessage, to mover.Destination, err error) {
+	get.Options = mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_FAIL_IF_QUIESCING
+	m, err := mover.Get(ctx, r.Conn, r.Source, get)
+	if err != nil {
+		return nil, to, err
+	}
+	d = &deadMessage{md: m.MD, body: m.Data}
+	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
+		cause := "not a dead letter, so it names no destination"
+		if m.MD.Format == mqi.MQFMT_DEAD_LETTER_HEADER {
+			cause = "the dead-letter header is damaged"
+		}
+		return nil, to, mqi.Wrap("read", "MQDLH", mqi.MQRC_DLH_ERROR, errors.New(cause))
+	}
+	return d, mover.Destination{Queue: d.dlh.DestQName, QMgr: d.dlh.DestQMgrName}, nil
 }

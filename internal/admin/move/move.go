@@ -71,13 +71,21 @@ func (r *Route) resolve(ctx context.Context, name string, options int32) (mqi.OD
 	return od, r.Conn.Close(ctx, h, mqi.MQCO_NONE)
 }
 
-// One adds the move of the message under the browse cursor to the batch. After an error, the caller must withdraw the unit of work.
-func (r *Route) One(ctx context.Context, format string) error {
+// CheckFormat refuses a message that does not suit the destination.
+func (r *Route) CheckFormat(format string) error {
 	switch hasXQH := format == mqi.MQFMT_XMIT_Q_HEADER; {
 	case r.toXmitQ && !hasXQH:
 		return refuse("%s is a transmission queue, and the message has no MQXQH; move it to a remote queue", r.To)
 	case r.toRemote && hasXQH:
 		return refuse("%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue", r.To)
+	}
+	return nil
+}
+
+// One adds the move of the message under the browse cursor to the batch. After an error, the caller must withdraw the unit of work.
+func (r *Route) One(ctx context.Context, format string) error {
+	if err := r.CheckFormat(format); err != nil {
+		return err
 	}
 	var got *mover.Message
 	err := r.Batch.Try(ctx, func() (err error) {

@@ -90,6 +90,16 @@ func TestConsoleRetryPassesOverFailures(t *testing.T) {
 	h.wantBrowsed("queue=Q", "xBQ")
 }
 
+func TestRetryAndItsDryRunNameALimitedNumberOfCauses(t *testing.T) {
+	h := newHTTPS(t)
+	command(t, h.Server, "DEFINE QMODEL(A) DEFTYPE(PERMDYN)")
+	h.putLetters("ABCDEFGHIJKA")
+	for _, request := range []string{`{"all":true,"dryRun":true}`, `{"all":true}`} {
+		h.wantBulk("retry", request, `"done":0,"failed":12,`, `A: reason 2057 (MQRC_Q_TYPE_ERROR)","count":2}`,
+			`J: reason 2085 (MQRC_UNKNOWN_OBJECT_NAME)","count":1}]`)
+	}
+}
+
 func TestConsoleRetryLeavesOrdinaryMessagesAlone(t *testing.T) {
 	h := newHTTPS(t)
 	command(t, h.Server, "DEFINE QLOCAL(A)")

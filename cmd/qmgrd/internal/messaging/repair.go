@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -33,9 +34,12 @@ func MessagesCommand(e *cli.Env) *cobra.Command {
 // repairReport is the output of --json.
 type repairReport struct {
 	Queue       string                `json:"queue"`
+	Total       int                   `json:"total"`
 	Selected    int                   `json:"selected"`
 	DeadLetters []api.DeadLetterCount `json:"deadLetters,omitempty"`
+	WouldFail   int                   `json:"wouldFail,omitempty"`
 	*repairResult
+	Causes []api.Cause `json:"causes,omitempty"`
 }
 
 // repairResult accounts for each selected message.
@@ -78,6 +82,9 @@ func countCommand(e *cli.Env) *cobra.Command {
 			if err := r.count(c, f, qm); err != nil {
 				return err
 			}
+			if f != (api.Filter{}) {
+				return r.print(fmt.Sprintf("The filter matches %d of %s on %s.", r.report.Selected, cli.Counted(r.report.Total, "message"), r.Queue))
+			}
 			return r.print(fmt.Sprintf("%s on %s.", cli.Counted(r.report.Selected, "message"), r.Queue))
 		})
 }
@@ -100,7 +107,7 @@ func repairCommand(e *cli.Env, action, participle, short, example string) *cobra
 		return r.run(participle)
 	})
 	c.Flags().BoolVar(&all, "all", false, "select every message that is on the queue now")
-	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the messages and open the queues, but change nothing")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the messages and open the queue and each destination, but change nothing")
 	if action == "move" {
 		c.Flags().StringVar(&r.To, "to", "", "the `queue` that receives the messages")
 	}
@@ -113,7 +120,7 @@ func (r *repair) count(c *cobra.Command, f api.Filter, qm string) (err error) {
 		return err
 	}
 	counted, err := r.client.CountMessages(r.e.Ctx, r.Queue, f)
-	r.Mark, r.report = counted.Mark, repairReport{Queue: r.Queue, Selected: counted.Done, DeadLetters: counted.DeadLetters}
+	r.Mark, r.report = counted.Mark, repairReport{Queue: r.Queue, Total: counted.Examined, Selected: counted.Done, DeadLetters: counted.DeadLetters}
 	return withOtherCase(r.e, r.client, r.Queue, err)
 }
 
@@ -126,7 +133,7 @@ func (r *repair) run(participle string) error {
 	selected := cli.Counted(r.report.Selected, "message")
 	switch {
 	case r.DryRun && err == nil:
-		return r.print(fmt.Sprintf("Would %s %s %s.", r.Action, selected, route))
+		return r.predict(t, selected+" "+route)
 	case r.DryRun, err != nil && t == nil:
 		return err
 	case interrupted(err):
@@ -134,6 +141,7 @@ func (r *repair) run(participle string) error {
 			err, t.Done, selected, participle, r.Queue)
 	}
 	r.report.DeadLetters, r.report.repairResult = nil, &repairResult{t.Done, t.Failed, t.Held, t.Gone, t.Untried}
+	r.report.Causes = t.Causes
 	if t.Done < r.report.Selected {
 		selected = fmt.Sprintf("%d of %s", t.Done, selected)
 	}
@@ -143,12 +151,34 @@ func (r *repair) run(participle string) error {
 	case err != nil:
 		return err
 	case t.Failed > 0:
-		return cli.WithCode(cli.ExitRefused,
-			fmt.Errorf("%s stayed on %s; the last failure: %s", cli.Counted(t.Failed, "message"), r.Queue, t.Problem))
+		return r.failures(t, "stayed")
 	case t.Held > 0:
 		return cli.WithCode(cli.ExitRefused, fmt.Errorf("an application holds %s of %s", cli.Counted(t.Held, "message"), r.Queue))
 	}
 	return printErr
+}
+
+// predict prints the result of a dry run.
+func (r *repair) predict(t *api.Totals, selection string) error {
+	if t.Failed == 0 {
+		return r.print(fmt.Sprintf("Would %s %s.", r.Action, selection))
+	}
+	r.report.WouldFail, r.report.Causes = t.Failed, t.Causes
+	printErr := r.print(fmt.Sprintf("Would %s %d of %s: %d would fail.", r.Action, r.report.Selected-t.Failed, selection, t.Failed))
+	return cmp.Or(printErr, r.failures(t, "would stay"))
+}
+
+// failures returns an error with a line for each cause.
+func (r *repair) failures(t *api.Totals, stayed string) error {
+	text, others := fmt.Sprintf("%s %s on %s:", cli.Counted(t.Failed, "message"), stayed, r.Queue), t.Failed
+	for _, cause := range t.Causes {
+		text += fmt.Sprintf("\n  %s: %s", cli.Counted(cause.Count, "message"), textfile.Escape(cause.Problem))
+		others -= cause.Count
+	}
+	if others > 0 {
+		text += fmt.Sprintf("\n  %s: other causes", cli.Counted(others, "message"))
+	}
+	return cli.WithCode(cli.ExitRefused, errors.New(text))
 }
 
 // remainder says what became of the messages that are not done.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
+	"slices"
 )
 
 // Filter selects the messages that match all of its members that are set.
@@ -31,8 +32,30 @@ type Totals struct {
 	Gone     int    `json:"gone"`              // they had left the queue
 	Untried  int    `json:"untried"`           // the action had ended at a failure or a limit
 
+	Causes []Cause `json:"causes,omitempty"` // of the failures: the first MaxCauses that differ
+
 	Mark        string            `json:"mark,omitempty"`        // the messages that a count has found
 	DeadLetters []DeadLetterCount `json:"deadLetters,omitempty"` // among those, the largest group first
+}
+
+// MaxCauses limits Totals.Causes.
+const MaxCauses = 10
+
+// Cause is the number of messages that failed in one way.
+type Cause struct {
+	Problem string `json:"problem"`
+	Count   int    `json:"count"`
+}
+
+// Fail counts n messages that failed with err.
+func (t *Totals) Fail(n int, err error) {
+	t.Failed, t.Problem = t.Failed+n, err.Error()
+	switch i := slices.IndexFunc(t.Causes, func(c Cause) bool { return c.Problem == t.Problem }); {
+	case i >= 0:
+		t.Causes[i].Count += n
+	case n > 0 && len(t.Causes) < MaxCauses:
+		t.Causes = append(t.Causes, Cause{t.Problem, n})
+	}
 }
 
 // DeadLetterCount is the number of dead letters with one reason and destination.
@@ -64,14 +87,14 @@ type Repair struct {
 	Action      string // move, retry or delete
 	Queue, Mark string
 	To          string // the destination of a move
-	DryRun      bool   // only opens the queues
+	DryRun      bool   // only opens the queues, and reports the failures that this shows
 }
 
 // Repair runs an action. With an error, the totals are the last that the queue manager has reported, or nil if it did not begin.
 func (c *Client) Repair(ctx context.Context, r Repair) (*Totals, error) {
 	selection := map[string]any{"all": true, "before": r.Mark, "to": r.To}
 	if r.DryRun {
-		selection["limit"] = 0
+		selection["dryRun"] = true
 	}
 	return c.selectMessages(ctx, r.Action, r.Queue, selection)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -35,6 +36,7 @@ type bulkRequest struct {
 	Before      string // a mark, to whose messages All keeps
 	To          string // the destination of a move
 	DeadLetters bool   // a count groups them
+	DryRun      bool   // a move, retry or delete only checks them
 
 	mark   *mark // Before, parsed
 	filter filter
@@ -52,6 +54,7 @@ type bulk struct {
 	groups   map[api.DeadLetterCount]int // likewise; the keys have no Count
 	batch    *qmgr.Batch
 	route    move.Route
+	retrier  dlq.Retrier
 	out      *exchange.Lines
 	reported time.Time
 	deleting bool // the change log says so
@@ -105,6 +108,8 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 		err = exchange.Refuse("MQWB9104E", "the limit is %d messages", maxChosen)
 	case req.DeadLetters && action != "count":
 		err = exchange.Refuse("MQWB9104E", `only a count takes "deadLetters"`)
+	case req.DryRun && (!req.All || bulkActions[action].options != removing):
+		err = exchange.Refuse("MQWB9104E", `only a move, retry or delete with "all" takes "dryRun"`)
 	case (action == "move") != (req.To != ""):
 		err = exchange.Refuse("MQWB9104E", `a move, and only a move, names its destination with "to"`)
 	case req.Before != "":
@@ -144,6 +149,10 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
 	}
+	b.retrier = dlq.Retrier{Conn: x.c, Source: x.h, Batch: b.batch}
+	if req.DryRun {
+		b.onlyCheck(name, &action)
+	}
 	if req.DeadLetters {
 		action.size = mqi.MQDLH_LENGTH_1
 	}
@@ -164,7 +173,8 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		err = b.eachChosen(r.Context(), action)
 	}
 	if failure := b.batch.Commit(); failure != nil {
-		b.Done, b.Failed, b.Problem, err = b.Done-b.batch.Failed(), b.Failed+b.batch.Failed(), failure.Error(), failure
+		b.Done, err = b.Done-b.batch.Failed(), failure
+		b.Fail(b.batch.Failed(), failure)
 	}
 	if err == nil {
 		x.end(r.Context())
@@ -176,12 +186,36 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 		s.opt.Changes.Discarded(b.actor, "QLOCAL", x.resolved, b.Done)
 	}
 	if action.options == removing && exchange.Audited(r) {
-		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf(
-			"%s of messages on %q, destination %q: %d done, %d failed, %d held, %d gone, %d untried",
-			name, exchange.Clip(r.URL.Query().Get("queue")), exchange.Clip(req.To), b.Done, b.Failed, b.Held, b.Gone, b.Untried)
+		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msg(b.summary(name, r.URL.Query().Get("queue")))
 	}
 	_ = b.out.Encode(b.Totals) // fails only if the browser has gone
 	return b.out.End(b.Done, err)
+}
+
+// onlyCheck turns an action into its dry run.
+func (b *bulk) onlyCheck(name string, action *bulkAction) {
+	switch name {
+	case "move":
+		action.apply = func(b *bulk, _ context.Context, m console.Message) error {
+			return problemOf(b.route.CheckFormat(m.Format))
+		}
+	case "retry":
+		action.apply = func(b *bulk, ctx context.Context, _ console.Message) error { return b.retrier.Check(ctx) }
+	default: // opening the queue is the only check
+		b.Limit = new(0)
+	}
+}
+
+// summary describes the finished action for the error log.
+func (b *bulk) summary(name, queue string) string {
+	what := fmt.Sprintf("%s of messages on %q", name, exchange.Clip(queue))
+	if b.To != "" {
+		what += fmt.Sprintf(", destination %q", exchange.Clip(b.To))
+	}
+	if b.DryRun {
+		return fmt.Sprintf("dry run: %s: %d would fail; nothing was changed", what, b.Failed)
+	}
+	return fmt.Sprintf("%s: %d done, %d failed, %d held, %d gone, %d untried", what, b.Done, b.Failed, b.Held, b.Gone, b.Untried)
 }
 
 // eachCounted visits the messages of the request's mark or, without one, those that the queue has now.
@@ -239,7 +273,7 @@ func (b *bulk) visit(ctx context.Context, action bulkAction) error {
 		}
 		err = nil
 	case err != nil:
-		b.Failed, b.Problem = b.Failed+1, err.Error()
+		b.Fail(1, err)
 	case b.filter.accepts(m):
 		err = b.attempt(ctx, action, m)
 	}
@@ -277,7 +311,7 @@ func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message
 	case exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR):
 		b.missed(b.token)
 	default:
-		b.Failed, b.Problem = b.Failed+1, err.Error()
+		b.Fail(1, err)
 		if b.c.Withdraw(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
 			return err
 		}
@@ -364,5 +398,5 @@ func (b *bulk) move(ctx context.Context, m console.Message) error {
 }
 
 func (b *bulk) retry(ctx context.Context, _ console.Message) error {
-	return dlq.RetryInBatch(ctx, b.c, b.h, b.batch)
+	return b.retrier.One(ctx)
 }
