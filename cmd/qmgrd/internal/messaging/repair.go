@@ -83,7 +83,8 @@ func countCommand(e *cli.Env) *cobra.Command {
 				return err
 			}
 			if f != (api.Filter{}) {
-				return r.print(fmt.Sprintf("The filter matches %d of %s on %s.", r.report.Selected, cli.Counted(r.report.Total, "message"), r.Queue))
+				total := cli.Counted(r.report.Total, "message")
+				return r.print(fmt.Sprintf("The filter matches %d of %s on %s.", r.report.Selected, total, r.Queue))
 			}
 			return r.print(fmt.Sprintf("%s on %s.", cli.Counted(r.report.Selected, "message"), r.Queue))
 		})
@@ -120,7 +121,8 @@ func (r *repair) count(c *cobra.Command, f api.Filter, qm string) (err error) {
 		return err
 	}
 	counted, err := r.client.CountMessages(r.e.Ctx, r.Queue, f)
-	r.Mark, r.report = counted.Mark, repairReport{Queue: r.Queue, Total: counted.Examined, Selected: counted.Done, DeadLetters: counted.DeadLetters}
+	r.Mark = counted.Mark
+	r.report = repairReport{Queue: r.Queue, Total: counted.Examined, Selected: counted.Done, DeadLetters: counted.DeadLetters}
 	return withOtherCase(r.e, r.client, r.Queue, err)
 }
 
