@@ -208,3 +208,16 @@ func TestLogIsFollowed(t *testing.T) {
 	r.must("qmgrd start QM1 --detach", "")
 	shows(local, "AMQ8003I", 2)
 }
+
+func TestFollowThroughAGatewayExplainsAStop(t *testing.T) {
+	testtier.Long(t)
+	r := newRemoteRig(t)
+	r.addNginx(t)
+	follow := r.start(r.command("qmgrd log @nginx --follow"))
+	testnet.Eventually(t, "the first entries", func() bool { return strings.Contains(follow.stdout.String(), "AMQ8003I") })
+	r.must("qmgrd stop QM1 -w", "")
+	got := follow.wait()
+	if got.code == 0 || !strings.Contains(got.stderr, "does not reconnect") || strings.Contains(got.stderr, "nothing was changed") {
+		t.Error(got)
+	}
+}
