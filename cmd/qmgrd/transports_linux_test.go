@@ -290,7 +290,9 @@ func TestStalledLinkEndsACommandOnAClientChannel(t *testing.T) {
 	}
 	put := r.start(cmd)
 	fmt.Fprintln(input, "a")
-	hasStatus := func(queue, status string) bool { return strings.Contains(r.mqsc("DISPLAY QSTATUS("+queue+") ALL"), status) }
+	hasStatus := func(queue, status string) bool {
+		return strings.Contains(r.mqsc("DISPLAY QSTATUS("+queue+") ALL"), status)
+	}
 	testnet.Eventually(t, "both commands", func() bool {
 		return hasStatus("Q", "IPPROCS(1)") && strings.Contains(put.stdout.String(), "messageId")
 	})
