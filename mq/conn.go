@@ -35,8 +35,8 @@ type Options struct {
 	Heartbeat    time.Duration // longest silence before the other end is asked; 0: what the channel says
 	MaxMsgLength int           // of this connection; 0: what the channel allows, up to 100 MiB
 
-	// ShortHeartbeat asks for Heartbeat although the channel's HBINT is longer, so that both ends give up a stalled link after twice that time.
-	// Only qmgrd agrees, and it cannot be combined with Reconnect.
+	// ShortHeartbeat asks for Heartbeat although the channel's HBINT is longer, so that both ends give up a stalled link
+	// after twice that time. Only qmgrd agrees, and it cannot be combined with Reconnect.
 	ShortHeartbeat bool
 
 	// Reconnect has a connection that was lost made again (reconnect.go says what becomes of verbs); nil: it stays lost.
@@ -56,7 +56,8 @@ type Conn struct {
 // Connect connects to a queue manager. ctx bounds only the attempt.
 func Connect(ctx context.Context, o Options) (*Conn, error) {
 	if o.ShortHeartbeat && o.Reconnect != nil {
-		return nil, fail("MQCONNX", o.QueueManager, Reason(mqi.MQRC_OPTIONS_ERROR), errors.New("ShortHeartbeat cannot be combined with Reconnect"))
+		cause := errors.New("ShortHeartbeat cannot be combined with Reconnect")
+		return nil, fail("MQCONNX", o.QueueManager, Reason(mqi.MQRC_OPTIONS_ERROR), cause)
 	}
 	var reconnect *client.Reconnect
 	var flags int32

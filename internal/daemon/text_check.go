@@ -79,8 +79,8 @@ func (up *startup) withRestrictionsReadable(name string, f *os.File) io.Reader {
 	return strings.NewReader(textfile.DecodeLegacy(script))
 }
 
-var errGuessedScript = errors.New("a command that may restrict access is not UTF-8 with LF or CRLF line ends, so the script's encoding is " +
-	"guessed; convert it, for example with iconv -f WINDOWS-1252 -t UTF-8")
+var errGuessedScript = errors.New("a command that may restrict access is not UTF-8 with LF or CRLF line ends, " +
+	"so the script's encoding is guessed; convert it, for example with iconv -f WINDOWS-1252 -t UTF-8")
 
 // readIfRegular returns nothing for a pipe, which can be read only once.
 func readIfRegular(name string) ([]byte, error) {

@@ -45,7 +45,8 @@ func (last Stamp) Supersedes(current Stamp) bool { return last == current || las
 //
 //   - A copy is in flight from Begin, which precedes its put, until Settle. The commit of a refused or retried copy makes the topic
 //     due. That of a delivered copy ends this, unless a copy that began later has committed.
-//   - A topic is ready if it is due and has no copy in flight. Only then is the retained value known to be newer than all copies on the queue.
+//   - A topic is ready if it is due and has no copy in flight. Only then is the retained value known to be newer than all copies
+//     on the queue.
 //   - No copy begins during Send, so the current value is visible before any later one.
 //
 // Once it is closed, it lists nothing and accepts no copy.
