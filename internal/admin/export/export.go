@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -188,20 +189,13 @@ func (e *exporter) collectDefaults() error {
 // items lists the attributes to write: those that differ from base, or all when there is no base.
 func (e *exporter) items(d, base *objdef.Def) []attr.Item {
 	var out []attr.Item
-	need := requiredOf(d.Kind)
-	for i := range d.Schema.Attrs {
-		a := &d.Schema.Attrs[i]
-		same := base != nil && base.Val(i) == d.Val(i) || base == nil && (a.ZOS || objdef.NotInAll[a.Name]) && d.Val(i) == a.Default
-		if a.Positional || same && !(need[a.Name] && d.Val(i) != "") {
-			continue
+	for _, it := range statement.Attributes(d, base) {
+		switch {
+		case !it.Attr.Hidden && (e.o.Sees == nil || !mqsc.HoldsPassword(it.Attr) || it.Val == ""):
+			out = append(out, it)
+		case it.Val != "":
+			e.secret(d, it.Key)
 		}
-		if a.Hidden || e.o.Sees != nil && mqsc.HoldsPassword(a) && d.Val(i) != "" {
-			if d.Val(i) != "" {
-				e.secret(d, a.Name)
-			}
-			continue
-		}
-		out = append(out, attr.Item{Key: a.Name, Val: d.Val(i), Attr: a})
 	}
 	return out
 }
@@ -223,26 +217,14 @@ func (e *exporter) secret(d *objdef.Def, key string) {
 	e.comment(key + " of " + object + " is set and is not exported: set it with " + command + " " + key + "('...')")
 }
 
-// requiredOf are the keywords that DEFINE of a kind may insist on: they are written whatever their value.
-func requiredOf(k attr.Kind) map[string]bool {
-	object, _, _ := strings.Cut(string(k), "(")
-	need := map[string]bool{}
-	if v, ok := attr.LookupVerb("DEFINE", object); ok {
-		for _, rule := range v.Required {
-			words, _, _ := strings.Cut(rule, "?")
-			for _, w := range strings.Split(words, "|") {
-				need[w] = true
-			}
-		}
+func (e *exporter) write(s statement.Statement) {
+	if e.err == nil {
+		e.err = s.Write(e.w, e.o.Format == "1line")
 	}
-	return need
 }
 
-func (e *exporter) write(k attr.Kind, name string, items []attr.Item, o mqsc.FormatOptions) {
-	o.OneLine = e.o.Format == "1line"
-	if e.err == nil {
-		e.err = mqsc.FormatDefine(e.w, k, name, items, o)
-	}
+func define(d *objdef.Def, items []attr.Item) statement.Statement {
+	return statement.Statement{Verb: "DEFINE", Kind: d.Kind, Name: d.Name, Items: items, Replace: true}
 }
 
 // qmgr writes one ALTER QMGR with what differs from a new queue manager, if anything does.
@@ -270,7 +252,7 @@ func (e *exporter) qmgr() {
 	}
 	items = e.holdBack(d, "", items)
 	if len(items) > 0 {
-		e.write("QMGR", "", items, mqsc.FormatOptions{Verb: "ALTER"})
+		e.write(statement.Statement{Verb: "ALTER", Kind: "QMGR", Items: items})
 	}
 }
 
@@ -299,13 +281,13 @@ func (e *exporter) object(o *qmgr.Object, d *objdef.Def) {
 			return
 		}
 	}
-	e.write(d.Kind, o.Name, e.holdBack(d, o.Name, items), mqsc.FormatOptions{Replace: true})
+	e.write(define(d, e.holdBack(d, o.Name, items)))
 }
 
 // refusedSubscription comments out a subscription whose selector only an earlier version accepted, so that the export loads.
 func (e *exporter) refusedSubscription(d *objdef.Def, items []attr.Item) {
 	var command strings.Builder
-	e.err = cmp.Or(e.err, mqsc.FormatDefine(&command, d.Kind, d.Name, items, mqsc.FormatOptions{Replace: true, OneLine: true}))
+	e.err = cmp.Or(e.err, define(d, items).Write(&command, true))
 	e.comment("this subscription is not exported, because its selector orders strings or booleans:")
 	e.comment(strings.NewReplacer("\r", " ", "\n", " ").Replace(command.String()))
 }
@@ -313,27 +295,10 @@ func (e *exporter) refusedSubscription(d *objdef.Def, items []attr.Item) {
 // base is what DEFINE starts from for the kind in a queue manager that has replayed this export up to here: the
 // template of the kind as it is now, since it is exported before, but for the template itself, the table.
 func (e *exporter) base(d *objdef.Def) *objdef.Def {
-	base, err := objdef.New(d.Kind, d.Name)
-	if err != nil {
-		e.err = err
-		return nil
+	if o := e.m.Lookup(objdef.ClassOf(d.Kind), objdef.TemplateOf(d.Kind)); o != nil && e.o.sees(o.Def()) {
+		return statement.Base(d, o.Def())
 	}
-	if t := objdef.TemplateOf(d.Kind); t != d.Name {
-		if o := e.m.Lookup(objdef.ClassOf(d.Kind), t); o != nil && o.Def().Kind == d.Kind && e.o.sees(o.Def()) {
-			for i := range base.Schema.Attrs {
-				if a := &base.Schema.Attrs[i]; a.Define == attr.Yes && !a.Positional {
-					base.SetVal(i, o.Def().Val(i))
-				}
-			}
-		}
-	}
-	if d.Kind == "TOPIC" || d.Kind == "SUB" {
-		base.Set("TOPICSTR", "")
-	}
-	if d.Kind == "SUB" && d.Name != qmgr.TemplateSub {
-		base.Set("DESTCORL", "") // left out it becomes the new SUBID, whatever the template says
-	}
-	return base
+	return statement.Base(d, nil)
 }
 
 // wholeTopic gives a subscription its whole topic string when its topic object is no longer what it was made by.

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
@@ -38,6 +37,6 @@ func (e *exporter) groupObjects(class objdef.Class, templates bool) {
 		if !e.o.All {
 			base = e.base(d)
 		}
-		e.write(d.Kind, name, e.items(d, base), mqsc.FormatOptions{Replace: true})
+		e.write(define(d, e.items(d, base)))
 	}
 }

@@ -1,7 +1,7 @@
 package export
 
 import (
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -29,6 +29,17 @@ func switchesOf(d *objdef.Def) []lateSwitch {
 		return queueSwitches[d.Name]
 	}
 	return nil
+}
+
+// AdmittingSubscriptions returns a definition without the settings that prevent new subscriptions.
+func AdmittingSubscriptions(d *objdef.Def) *objdef.Def {
+	for _, s := range switchesOf(d) {
+		if d.Get(s.key) == s.stops && !objdef.SystemDefault(d) {
+			d = d.Clone()
+			d.Set(s.key, s.until)
+		}
+	}
+	return d
 }
 
 // lateAlter is an ALTER that stands behind the subscriptions.
@@ -87,6 +98,6 @@ func (e *exporter) makesSubs() bool {
 // turnLate writes what was held back.
 func (e *exporter) turnLate() {
 	for _, l := range e.late {
-		e.write(l.kind, l.name, l.items, mqsc.FormatOptions{Verb: "ALTER"})
+		e.write(statement.Statement{Verb: "ALTER", Kind: l.kind, Name: l.name, Items: l.items})
 	}
 }

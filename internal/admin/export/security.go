@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -22,16 +22,7 @@ func (e *exporter) chlauth() {
 		if sys := e.defaultChlauth(o.Name); sys != nil && !e.o.All && objdef.SameDefinition(d, sys) {
 			continue
 		}
-		var items []attr.Item
-		for i := range d.Schema.Attrs {
-			a := &d.Schema.Attrs[i]
-			if a.Positional || a.Define != attr.Yes || !objdef.ChlauthApplies(d, a.Name) || a.Name != "TYPE" && d.Val(i) == "" {
-				continue
-			}
-			items = append(items, attr.Item{Key: a.Name, Val: d.Val(i), Attr: a})
-		}
-		items = append(items, e.word(d, "ACTION", "REPLACE"))
-		e.write("CHLAUTH", d.Get("CHLAUTH"), items, mqsc.FormatOptions{Verb: "SET"})
+		e.write(statement.SetRule(d))
 	}
 	for _, s := range attr.SystemObjects() {
 		if s.Kind != "CHLAUTH" {
@@ -41,23 +32,8 @@ func (e *exporter) chlauth() {
 		if err != nil || have[d.Name] || !e.o.named(s.Name) {
 			continue
 		}
-		items := []attr.Item{e.word(d, "TYPE", d.Get("TYPE"))}
-		for _, k := range objdef.ChlauthTypes[d.Get("TYPE")].Need {
-			items = append(items, e.word(d, k, d.Get(k)))
-		}
-		items = append(items, e.word(d, "ACTION", "REMOVE"))
-		e.write("CHLAUTH", s.Name, items, mqsc.FormatOptions{Verb: "SET"})
+		e.write(statement.RemoveRule(d))
 	}
-}
-
-// word is an item of the command that FormatDefine writes whatever the table says about storing it.
-func (e *exporter) word(d *objdef.Def, k, v string) attr.Item {
-	row := attr.Attr{Name: k, Type: attr.TEnum}
-	if i, ok := d.Schema.Index(k); ok {
-		row = d.Schema.Attrs[i]
-	}
-	row.Define, row.Positional = attr.Yes, false
-	return attr.Item{Key: k, Val: v, Attr: &row}
 }
 
 func (e *exporter) defaultChlauth(name string) *objdef.Def {
@@ -82,13 +58,7 @@ func (e *exporter) authrecs() {
 			e.setmqaut(d)
 			continue
 		}
-		var items []attr.Item
-		if p := d.Get("PROFILE"); p != objdef.SelfProfile || d.Get("OBJTYPE") != "QMGR" {
-			items = append(items, e.word(d, "PROFILE", p))
-		}
-		items = append(items, e.word(d, "OBJTYPE", d.Get("OBJTYPE")), e.word(d, d.Get("ENTTYPE"), d.Get("ENTITY")),
-			e.word(d, "AUTHADD", d.Get("AUTHLIST")))
-		e.write("AUTHREC", "", items, mqsc.FormatOptions{Verb: "SET"})
+		e.write(statement.Grant(d))
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/base/textfile"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -124,10 +124,9 @@ func (p *planner) main(ctx context.Context) Remedy {
 }
 
 // naming returns a command with a quoted name, and whether it is printable and MQSC reads exactly that name from it.
-func naming(format, name string) (string, bool) {
-	text := fmt.Sprintf(format, mqsc.QuoteString(name))
-	c, err := mqsc.ParseCommand(text)
-	return text, err == nil && c.Name == name && textfile.Escape(name) == name
+func naming(s statement.Statement, name string) (string, bool) {
+	s.Name = name
+	return s.String(), s.Exact()
 }
 
 // then says when the topics go that a remedy leaves unused, and warns if it may hit a second application.
@@ -163,7 +162,8 @@ func (p *planner) shortenTreeLife() Remedy {
 	if !p.branch.Root || p.match != "" {
 		elsewhere = fmt.Sprintf(" and %s from the rest of the tree", number(max(int64(p.m.Topics().UnusedCount())-p.total.Unused, 0)))
 	}
-	return Remedy{ID: "treelife", Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},
+	alter := statement.Statement{Verb: "ALTER", Kind: "QMGR", Items: []attr.Item{statement.Option("TREELIFE", fmt.Sprint(shortTreeLife))}}
+	return Remedy{ID: "treelife", Label: "Shorten TREELIFE", Commands: []string{alter.String()},
 		Effect: fmt.Sprintf("Removes %s from %s%s within %d seconds, and then their unused parents. No message is lost. "+
 			"The setting stays until you restore TREELIFE(%d).", counted(p.total.Unused, "unused topic"),
 			p.where(p.total.Pattern), elsewhere, shortTreeLife, life)}
@@ -176,9 +176,11 @@ func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
 		if !abandoned {
 			continue
 		}
-		command, ok := naming("DELETE SUB(%s)", s.Name)
+		remove := statement.Statement{Verb: "DELETE", Kind: "SUB"}
+		command, ok := naming(remove, s.Name)
 		if !ok {
-			command = "DELETE SUB SUBID(" + qmgr.HexID(s.ID) + ")"
+			remove.Items = []attr.Item{statement.Option("SUBID", qmgr.HexID(s.ID))}
+			command = remove.String()
 		}
 		r.Commands, messages = append(r.Commands, command), messages+int64(depth)
 	}

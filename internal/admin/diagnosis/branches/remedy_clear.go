@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
-const clearCommand = "CLEAR TOPICSTR(%s) CLRTYPE(RETAINED)"
+var clearCommand = statement.Statement{Verb: "CLEAR", Kind: "TOPICSTR", Items: []attr.Item{statement.Option("CLRTYPE", "RETAINED")}}
 
 // clearing is what CLEAR TOPICSTR would remove.
 type clearing struct {
