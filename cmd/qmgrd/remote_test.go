@@ -215,6 +215,7 @@ var remoteCommands = []remoteCommand{
 	{line: "qmgrd export QM", shows: "QALIAS('ALIAS')", varies: clockTime, readOnly: true},
 	{line: "qmgrd export QM --ccdt", shows: `"APP"`, readOnly: true},
 	{line: "qmgrd diff QM change.mqsc", shows: "MAXDEPTH", code: 2, readOnly: true},
+	{line: "qmgrd apply QM change.mqsc --dry-run", shows: "MAXDEPTH", code: 2, readOnly: true},
 	{line: "qmgrd flow draw QM F", shows: "<svg", readOnly: true},
 	{line: "qmgrd flow deploy QM flow.mqsc", shows: "F"},
 	{line: "qmgrd backup QM -o written", shows: "queue manager QM1 backed up"},

@@ -77,6 +77,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 	addGroup(c, "Configuration",
 		configure.ExportCommand(e),
 		configure.DiffCommand(e),
+		configure.ApplyCommand(e),
 		configure.FlowCommand(e),
 		configure.UserCommand(e),
 		configure.ContextCommand(e),

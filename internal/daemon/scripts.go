@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,7 @@ type startup struct {
 	deferred   []deferredCommand
 	configured atomic.Bool // the scripts have run, including their deferred commands
 	early      []earlyListener
+	texts      startUpTexts
 }
 
 // markConfigured follows the last command of the scripts. From then on NPMCLASS(NORMAL) applies to restored messages too.
@@ -112,6 +114,8 @@ func (s *script) runFile(ctx context.Context) error {
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { f.Close() })() // it may be a pipe
+	info, err := f.Stat()
+	s.rereadable = err == nil && info.Mode().IsRegular()
 	var text io.Reader = f
 	if s.auto {
 		text = s.startup.withRestrictionsReadable(s.name, f)
@@ -125,11 +129,12 @@ func (s *script) runFile(ctx context.Context) error {
 
 // script is one start-up script in execution.
 type script struct {
-	startup   *startup
-	name      string
-	id        auth.Identity
-	n, failed int
-	auto      bool // automatic configuration: only a syntax error or a failed restriction stops the start
+	startup    *startup
+	name       string
+	id         auth.Identity
+	n, failed  int
+	rereadable bool // name is a regular file
+	auto       bool // automatic configuration: only a syntax error or a failed restriction stops the start
 }
 
 func (s *script) actor() changelog.Actor {
@@ -138,9 +143,16 @@ func (s *script) actor() changelog.Actor {
 
 func (s *script) run(ctx context.Context, in io.Reader) error {
 	ctx = changelog.WithActor(ctx, s.actor())
+	var text bytes.Buffer
+	if !s.rereadable {
+		in = io.TeeReader(in, &text)
+	}
 	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{executor.For(s.startup.qm).NewScript(s.id), s.startup},
 		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s, InGroup: executor.For(s.startup.qm).InGroup})
 	s.n = res.Commands
+	if s.n > 0 {
+		s.startup.texts.add(s.name, text.Bytes())
+	}
 	if err != nil && !errors.Is(err, ErrScript) {
 		err = fmt.Errorf("%w %s: %w", ErrScript, s.name, err)
 	}

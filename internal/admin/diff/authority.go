@@ -16,8 +16,10 @@ import (
 // maxNamedObjects is how many objects a sentence about a generic profile names.
 const maxNamedObjects = 5
 
-// anyName turns a generic profile into a name that it matches, and that no object has.
-var anyName = strings.NewReplacer("**", "#.#", "*", "#", "?", "#", "%", "#")
+var wildcards = strings.NewReplacer("**", "#.#", "*", "#", "?", "#", "%", "#")
+
+// AnyName turns a generic profile into a name that it matches, and that no object has.
+func AnyName(profile string) string { return wildcards.Replace(profile) }
 
 // authorityState is the authority before or after a trial.
 type authorityState struct {
@@ -179,24 +181,29 @@ func (c *authorityChange) ofGenericProfile(g grantee, r auth.Record) (sentences 
 		}
 		sentences = append(sentences, set.sentence(g, kind+" "+names))
 	}
-	later := c.shiftOn(g, r.Type, anyName.Replace(r.Profile))
+	later := c.shiftOn(g, r.Type, AnyName(r.Profile))
 	return append(sentences, later.sentence(g, fmt.Sprintf("any new %s that matches %s", kind, r.Profile)))
 }
 
 // matching returns the objects that a generic profile matches after the trial.
-func (c *authorityChange) matching(r auth.Record) (defs []*objdef.Def) {
+func (c *authorityChange) matching(r auth.Record) []*objdef.Def {
 	all, read := c.objects[r.Type]
 	if !read && r.Type != "QMGR" && r.Type != "RQMNAME" {
 		all = c.t.scratch.Definitions(objdef.Class(r.Type))
 		c.objects[r.Type] = all
 	}
-	prefix := strings.TrimSuffix(r.Profile[:strings.IndexAny(r.Profile, "*?%")], ".") // A.** matches A
+	return Matching(all, r.Profile)
+}
+
+// Matching returns those of the definitions, which are in name order, that a generic profile matches.
+func Matching(all []*objdef.Def, profile string) (defs []*objdef.Def) {
+	prefix := strings.TrimSuffix(profile[:strings.IndexAny(profile, "*?%")], ".") // A.** matches A
 	first, _ := slices.BinarySearchFunc(all, prefix, func(d *objdef.Def, name string) int { return cmp.Compare(d.Name, name) })
 	for _, d := range all[first:] {
 		if !strings.HasPrefix(d.Name, prefix) {
 			break
 		}
-		if auth.MatchProfile(r.Profile, d.Name) {
+		if auth.MatchProfile(profile, d.Name) {
 			defs = append(defs, d)
 		}
 	}

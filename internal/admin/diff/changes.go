@@ -31,6 +31,7 @@ type history struct {
 	deleted       bool            // the original object, at some point
 	messages      int
 	namedUser     bool // a command gave SUBUSER
+	Mention            // only for Compare
 }
 
 // historyOf returns an object's history, which begins with the given definition if it is new.
@@ -47,6 +48,9 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 	h := t.historyOf(objectKey{change.Key, change.Group}, change.Old)
 	h.place = cmp.Or(h.place, place)
 	h.namedUser = h.namedUser || c.Has("SUBUSER")
+	if t.comparison != nil {
+		h.Mention.add(c, change)
+	}
 	h.after = change.New
 	h.messages += change.Messages
 	if change.Old == nil || change.New == nil {

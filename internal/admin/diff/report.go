@@ -103,12 +103,8 @@ func (r *Report) WriteText(w io.Writer) error {
 	count := map[Action]int{}
 	for _, c := range r.Changes {
 		count[c.Action]++
-		line("%s %s  %s", signs[c.Action], c.title(), c.Place)
-		for _, a := range c.Attributes {
-			line("    %s", a.text(c.Action))
-		}
-		if c.Messages > 0 {
-			line("    messages discarded: %d", c.Messages)
+		for _, text := range c.Lines() {
+			line("%s", text)
 		}
 	}
 	for _, d := range r.Discards {
@@ -124,14 +120,8 @@ func (r *Report) WriteText(w io.Writer) error {
 		notes []Note
 	}{{"Would fail", r.Failures}, {"Warnings", r.Warnings}, {"Consequences", r.Consequences},
 		{"Uncertain", r.Uncertain}, {"Not run", r.NotRun}} {
-		if len(section.notes) > 0 {
-			line("%s:", section.title)
-		}
-		for _, n := range section.notes {
-			line("  %s: %s", n.Place, n.Command)
-			for _, m := range n.Messages {
-				line("    %s", strings.ReplaceAll(m, "\n", " "))
-			}
+		for _, text := range Section(section.title, section.notes) {
+			line("%s", text)
 		}
 	}
 	switch {
@@ -144,6 +134,32 @@ func (r *Report) WriteText(w io.Writer) error {
 			count[Create], count[Alter], count[Delete], len(r.Failures), len(r.Uncertain))
 	}
 	return out.Flush()
+}
+
+// Section returns the lines of notes under a title, or none if there are no notes. They are not yet safe for a terminal.
+func Section(title string, notes []Note) (lines []string) {
+	if len(notes) > 0 {
+		lines = append(lines, title+":")
+	}
+	for _, n := range notes {
+		lines = append(lines, fmt.Sprintf("  %s: %s", n.Place, n.Command))
+		for _, m := range n.Messages {
+			lines = append(lines, "    "+strings.ReplaceAll(m, "\n", " "))
+		}
+	}
+	return lines
+}
+
+// Lines describes the change. The lines are not yet safe for a terminal.
+func (c *Change) Lines() []string {
+	lines := []string{fmt.Sprintf("%s %s  %s", signs[c.Action], c.title(), c.Place)}
+	for _, a := range c.Attributes {
+		lines = append(lines, "    "+a.text(c.Action))
+	}
+	if c.Messages > 0 {
+		lines = append(lines, fmt.Sprintf("    messages discarded: %d", c.Messages))
+	}
+	return lines
 }
 
 // title names the object much as MQSC does: CHANNEL(A) SDR.

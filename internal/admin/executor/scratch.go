@@ -132,6 +132,18 @@ func (s *Scratch) Defined(k qmgr.Key) bool {
 	return s.parts.unloaded[k] != nil || s.m.Defined(k.Class, k.Name)
 }
 
+// Definition returns an object of the copy, or nil.
+func (s *Scratch) Definition(k qmgr.Key) *objdef.Def {
+	if u := s.parts.unloaded[k]; u != nil {
+		keys, defs := u.objects()
+		return defs[slices.Index(keys, k)]
+	}
+	if o := s.m.Lookup(k.Class, k.Name); o != nil {
+		return o.Def()
+	}
+	return nil
+}
+
 // Try runs a command on the copy.
 func (s *Scratch) Try(ctx context.Context, c *attr.Command, id auth.Identity) Outcome {
 	s.outcome = Outcome{}

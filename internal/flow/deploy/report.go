@@ -17,6 +17,8 @@ type Request struct {
 	Scripts []diff.Script `json:"scripts"`
 	Force   bool          `json:"force,omitempty"` // even if aggregations are left without a fan-in, or an input without output
 
+	// OnlyCheck reports the errors, and changes nothing.
+	OnlyCheck bool `json:"-"`
 	// Audit, if set, wraps the executor that is given each command of the scripts.
 	Audit func(mqsc.Executor) mqsc.Executor `json:"-"`
 }

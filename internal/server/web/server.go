@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/manual"
@@ -94,6 +95,8 @@ type Options struct {
 	Manual *manual.Manual
 	// Diff serves qmgrd diff. It may be nil.
 	Diff *diff.Service
+	// Apply serves qmgrd apply. It may be nil; otherwise FlowAdmin must be set.
+	Apply *apply.Service
 	// Changes and Trace are those of the Manager. They may be nil.
 	Changes *changelog.Log
 	Trace   *trace.Hub
@@ -255,6 +258,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST "+api.TransactionsPath, exchange.RequireCSRFHeader(s.postTransaction))
 	handle("GET "+api.ExportPath, s.getExport)
 	handle("POST "+api.DiffPath, exchange.RequireCSRFHeader(s.postDiff))
+	handle("POST "+api.ApplyPath, exchange.RequireCSRFHeader(s.postApply))
 	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST /qmgrd/consequences", exchange.RequireCSRFHeader(s.postConsequences))
 	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))

@@ -16,7 +16,12 @@ func (n *Node) Drift(script string) *diff.Report { return n.compare("drift", scr
 
 func (n *Node) compare(route, script string) *diff.Report {
 	n.t.Helper()
-	body, _ := json.Marshal([]diff.Script{{Name: "script", Text: []byte(script)}})
+	return postJSON[diff.Report](n, route, []diff.Script{{Name: "script", Text: []byte(script)}})
+}
+
+func postJSON[Report any](n *Node, route string, request any) *Report {
+	n.t.Helper()
+	body, _ := json.Marshal(request)
 	req, _ := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/"+route, bytes.NewReader(body))
 	req.Header.Set("ibm-mq-rest-csrf-token", "testnet")
 	resp, err := n.client.Do(req)
@@ -24,9 +29,9 @@ func (n *Node) compare(route, script string) *diff.Report {
 		n.t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	var report diff.Report
+	var report Report
 	if err := json.NewDecoder(resp.Body).Decode(&report); err != nil || resp.StatusCode != http.StatusOK {
-		n.t.Fatalf("diff: %s: %v", resp.Status, err)
+		n.t.Fatalf("%s: %s: %v", route, resp.Status, err)
 	}
 	return &report
 }

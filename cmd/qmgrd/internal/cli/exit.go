@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"syscall"
 
@@ -50,6 +51,19 @@ func WithCode(code int, err error) error {
 		return nil
 	}
 	return &ExitError{Code: code, Err: err}
+}
+
+// Exit ends a command that has printed its report with a code; for 0 it is nil.
+func Exit(code int) error {
+	if code == ExitDone {
+		return nil
+	}
+	return &ExitError{Code: code}
+}
+
+// Interrupted reports whether the queue manager went away during a request.
+func Interrupted(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // UsageError is a wrong command line; the MQ programs end with 36 then [?].

@@ -1,12 +1,9 @@
 package configure
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -47,7 +44,7 @@ func deployFlows(e *cli.Env, dir, qm string, request deploy.Request) error {
 		return cli.WithCode(cli.ExitNothing, err)
 	}
 	report, err := cl.Deploy(e.Ctx, request)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+	if cli.Interrupted(err) {
 		err = fmt.Errorf("%w; either the old flows are defined or the new ones, so deploy again when the queue manager runs", err)
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/url"
 
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
@@ -25,6 +26,16 @@ func (c *Client) Diff(ctx context.Context, scripts []diff.Script) (*diff.Report,
 // Drift compares the queue manager with a new one that has run the scripts.
 func (c *Client) Drift(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
 	return inquire[*diff.Report](ctx, c, DriftPath, scripts)
+}
+
+// Apply plans, checks or runs the commands that make the queue manager match scripts.
+func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Report, error) {
+	send := inquire[*apply.Report]
+	if request.Mode == apply.Run {
+		send = postJSON[*apply.Report]
+	}
+	report, err := send(ctx, c, ApplyPath, request)
+	return report, orOlderRelease(err, unknownPath)
 }
 
 // Deploy replaces message flows.

@@ -11,6 +11,7 @@ const (
 	ChannelsPath      = "/qmgrd/channels"
 	CommandServerPath = "/qmgrd/cmdserv"
 	DeadLettersPath   = "/qmgrd/deadletters"
+	ApplyPath         = "/qmgrd/apply"
 	DeployPath        = "/qmgrd/deploy"
 	DiffPath          = "/qmgrd/diff"
 	DriftPath         = "/qmgrd/drift"

@@ -1,0 +1,101 @@
+package apply_test
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+var mappedUser = regexp.MustCompile(`MCAUSER\((\w+)\)`)
+
+// accessOf asks the queue manager itself what group g may do, and as whom some addresses connect.
+func accessOf(n *testnet.Node) map[string]bool {
+	access := map[string]bool{}
+	for _, queue := range []string{"A", "APP.X", "APP.Y", "APP.Y.Z", "OTHER"} {
+		out, _ := n.TryMQSC("DISPLAY ENTAUTH OBJTYPE(QUEUE) GROUP('g') OBJNAME(" + queue + ")") // it fails without any record
+		_, list, _ := strings.Cut(out, "AUTHLIST(")
+		for _, authority := range []string{"PUT", "GET", "BROWSE"} {
+			access[queue+" "+authority] = strings.Contains(list, authority)
+		}
+	}
+	for _, address := range []string{"10.1.0.1", "10.2.0.1", "11.0.0.1"} {
+		out := n.MQSC("DISPLAY CHLAUTH(IN) MATCH(RUNCHECK) ADDRESS('%s') CLNTUSER('c')", address)
+		if user := mappedUser.FindStringSubmatch(out); user != nil {
+			access[address+" as "+user[1]] = true
+		} else if !strings.Contains(out, "NOACCESS") {
+			access[address+" as "+n.Attr("DISPLAY CHANNEL(IN)", "MCAUSER")] = true
+		}
+	}
+	maps.DeleteFunc(access, func(_ string, has bool) bool { return !has })
+	return access
+}
+
+// stepThrough runs a plan one command at a time, and returns the access at the beginning and after each.
+func stepThrough(t *testing.T, n *testnet.Node, r *apply.Report) (states []map[string]bool) {
+	states = append(states, accessOf(n))
+	for _, step := range r.Plan {
+		n.MQSC("%s", step.Command)
+		states = append(states, accessOf(n))
+	}
+	for i, state := range states {
+		for access := range state {
+			if !states[0][access] && !states[len(states)-1][access] {
+				t.Fatalf("%s after command %d of\n%s", access, i, r.Script())
+			}
+		}
+	}
+	return states
+}
+
+func TestNoCommandOfAPlanOpensAccess(t *testing.T) {
+	testtier.Long(t)
+	rng, n := testnet.Rand(t), start(t)
+	n.MQSC("ALTER QMGR CHLAUTH(ENABLED); DEFINE CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('w')")
+	templates := append([]string{"ALTER CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('{w|x}')"}, accessTemplates...)
+	commands := 0
+	for range testnet.Rounds(t, 30, 300) {
+		saved := export(n)
+		changeAtRandom(rng, n, 15, templates)
+		next := export(n)
+		for _, script := range []string{saved, next} {
+			r := n.Apply(script, apply.DryRun, true)
+			if r.Failed() {
+				contains(t, r.Script(), "in every order")
+				break
+			}
+			stepThrough(t, n, r)
+			noDrift(t, n, script)
+			commands += len(r.Plan)
+		}
+	}
+	if commands < 100 {
+		t.Errorf("only %d commands were tested", commands)
+	}
+}
+
+func TestMovingAGrantInterruptsNobody(t *testing.T) {
+	n := start(t)
+	n.MQSC("DEFINE CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('w'); DEFINE QLOCAL(APP.X)")
+	const grant = "SET AUTHREC OBJTYPE(QUEUE) PROFILE('%s') GROUP('g') AUTHADD(PUT)"
+	base := export(n)
+	n.MQSC(grant, "APP.X")
+	for i, state := range stepThrough(t, n, n.Apply(base+fmt.Sprintf(grant, "APP.*"), apply.DryRun, true)) {
+		if !state["APP.X PUT"] {
+			t.Errorf("no PUT after command %d", i)
+		}
+	}
+}
+
+func TestPlanWithoutASafeOrderIsRefused(t *testing.T) {
+	n := start(t)
+	const script = `ALTER QMGR CHLAUTH(ENABLED); DEFINE CHANNEL(IN) CHLTYPE(RCVR) SSLCIPH(ANY_TLS13) SSLPEER('CN=%s')
+SET CHLAUTH(IN) TYPE(ADDRESSMAP) ADDRESS('*') MCAUSER('%[1]s')`
+	n.MQSC(script, "old")
+	mustBeRefused(t, n, fmt.Sprintf(script, "new"), false, "in every order")
+}

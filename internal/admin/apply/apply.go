@@ -1,0 +1,121 @@
+// Package apply makes a queue manager match its scripts, and reverses the changes in its change log.
+//
+// Both begin with a goal: the definitions that objects are to have (goal.go, undo.go). A planner turns it into commands, and tries
+// each on an executor.Scratch as it goes (plan.go). Their order gives nobody access that neither the old nor the new definitions
+// give (authority.go, admission.go).
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+)
+
+// Mode says how far a request goes.
+type Mode string
+
+// The modes.
+const (
+	DryRun Mode = "dry-run" // plans as an administrator would
+	Check  Mode = "check"   // also checks the caller's authority for each command
+	Run    Mode = "run"
+)
+
+// Request is the body of POST /qmgrd/apply.
+type Request struct {
+	Scripts []diff.Script `json:"scripts"`
+	Mode    Mode          `json:"mode"`
+	Prune   bool          `json:"prune,omitempty"`
+	ID      string        `json:"id,omitempty"` // marks the entries of a Run in the change log
+}
+
+var validID = regexp.MustCompile(`^[A-Za-z0-9]{1,32}$`)
+
+// application is what the change log shows for an apply.
+func application(id string) string { return "apply " + id }
+
+// Caller is who applies, with the ways in which the caller's commands run.
+type Caller struct {
+	Identity auth.Identity
+	Executor mqsc.Executor
+	// Deploy runs a script as qmgrd flow deploy does, or only checks it. Unless there are failures, the flows have changed.
+	Deploy func(ctx context.Context, script string, onlyCheck bool) (failures, warnings []string)
+}
+
+// Service runs one apply at a time.
+type Service struct {
+	// StartUp returns the scripts that the queue manager runs when it starts.
+	StartUp func() ([]diff.Script, error)
+	// FlowRuns reports whether a flow is running.
+	FlowRuns func(name string) bool
+
+	manager *qmgr.Manager
+	diffs   *diff.Service
+	turn    chan struct{}
+}
+
+// New returns the service of a queue manager.
+func New(m *qmgr.Manager, diffs *diff.Service) *Service {
+	return &Service{manager: m, diffs: diffs, turn: make(chan struct{}, 1)}
+}
+
+func (r *Request) check() error {
+	switch {
+	case !slices.Contains([]Mode{DryRun, Check, Run}, r.Mode):
+		return fmt.Errorf("the mode must be %s, %s or %s", DryRun, Check, Run)
+	case r.Mode == Run && !validID.MatchString(r.ID):
+		return errors.New("the id must have 1 to 32 letters and digits")
+	case len(r.Scripts) == 0:
+		return errors.New("there is no script")
+	case r.Prune && slices.ContainsFunc(r.Scripts, func(s diff.Script) bool { return export.ReadHeader(s.Text).Partial }):
+		return errors.New("--prune needs the whole configuration, and this export has only a part of it")
+	}
+	return nil
+}
+
+// Apply plans the request, and runs the plan if the mode asks for that and no command would fail. After an error nothing has changed.
+// The caller has checked that the identity may display every object.
+func (s *Service) Apply(ctx context.Context, caller Caller, request Request) (*Report, error) {
+	if err := request.check(); err != nil {
+		return nil, err
+	}
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	report := newReport(s.manager.Name())
+	var steps []*step
+	err := s.diffs.InTurn(ctx, func() error {
+		g, err := s.goalOf(ctx, caller.Identity, request, report)
+		if err != nil || report.Failed() {
+			return err
+		}
+		steps, err = s.plan(ctx, caller.Identity, request.Mode != DryRun, g, report)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if !report.Failed() && caller.Identity.Admin {
+		checkDeployment(ctx, caller, steps, report)
+	}
+	if request.Mode == Run && !report.Failed() && ctx.Err() == nil {
+		actor := changelog.ActorOf(ctx)
+		actor.Application = application(request.ID)
+		// A caller that goes away must not leave half of the plan.
+		run(changelog.WithActor(context.WithoutCancel(ctx), actor), caller, steps, report)
+	}
+	report.list(steps)
+	return report, nil
+}

@@ -1,0 +1,143 @@
+package apply_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+func TestMain(m *testing.M) {
+	qsgtest.Enable()
+	testnet.Main(m)
+}
+
+func start(t testing.TB) *testnet.Node {
+	return testnet.Start(t, "QM1", testnet.Options{Embedded: true})
+}
+
+func export(n *testnet.Node) string { return string(n.Request(http.MethodGet, "/qmgrd/export")) }
+
+func contains(t *testing.T, got string, texts ...string) {
+	t.Helper()
+	for _, want := range texts {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in:\n%s", want, got)
+		}
+	}
+}
+
+// mustApply also checks that a second apply has nothing to do.
+func mustApply(t *testing.T, n *testnet.Node, script string, prune bool) string {
+	t.Helper()
+	r := n.Apply(script, apply.Run, prune)
+	if r.ExitCode() != 0 {
+		t.Fatal(r.Text())
+	}
+	if again := n.Apply(script, apply.DryRun, prune); again.ExitCode() != 0 {
+		t.Fatalf("after\n%s\nthere is still\n%s", r.Text(), again.Script())
+	}
+	return r.Text()
+}
+
+func mustBeRefused(t *testing.T, n *testnet.Node, script string, prune bool, why string) {
+	t.Helper()
+	before := export(n)
+	contains(t, n.Apply(script, apply.Run, prune).Text(), why, "Nothing was changed.")
+	if after := export(n); after != before {
+		t.Errorf("the definitions have changed:\n%s", after)
+	}
+}
+
+func noDrift(t *testing.T, n *testnet.Node, saved string) {
+	t.Helper()
+	if r := n.Drift(saved); r.ExitCode() != 0 {
+		var text strings.Builder
+		_ = r.WriteText(&text)
+		t.Error(text.String())
+	}
+}
+
+func TestOnlyWhatTheFilesSayChanges(t *testing.T) {
+	n := start(t)
+	n.MQSC(`DEFINE QLOCAL(A) DEFPSIST(YES); DEFINE QLOCAL(MANUAL) DESCR('mine'); DEFINE QLOCAL(OLD); DEFINE QLOCAL(EXTRA)
+ALTER QMGR MAXHANDS(99); SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) GROUP('g') AUTHADD(PUT,GET)`)
+	contains(t, mustApply(t, n, `DEFINE QLOCAL(A) MAXDEPTH(7); ALTER QLOCAL(MANUAL) MAXDEPTH(8); DELETE QLOCAL(OLD); ALTER QMGR DEADQ(A)
+SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) GROUP('g') AUTHADD(PUT); CLEAR QLOCAL(A)`, false),
+		"AUTHRMV(GET)", "ALTER QLOCAL('A') DEFPSIST(NO) MAXDEPTH(7)\n", "ALTER QLOCAL('MANUAL') MAXDEPTH(8)\n", "DELETE QLOCAL('OLD')",
+		"ALTER QMGR DEADQ('A')\n", "Not run:\n  script:2: CLEAR", "- QLOCAL(EXTRA)", "MAXHANDS(99) -> MAXHANDS(256)")
+}
+
+func TestPruneSparesMessagesAndWhatOthersOwn(t *testing.T) {
+	n := start(t)
+	n.MQSC("DEFINE QMODEL(M) DEFTYPE(PERMDYN)")
+	saved := export(n)
+	q, err := n.Connect().Open(t.Context(), "M", mq.InputShared)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.Connect().Subscribe(t.Context(), mq.SubOptions{Topic: "a", Name: "APP", Durable: true}); err != nil {
+		t.Fatal(err)
+	}
+	n.MQSC("SET AUTHREC PROFILE('%s') OBJTYPE(QUEUE) GROUP('g') AUTHADD(GET); DEFINE QLOCAL(SYSTEM.MINE)", q.Name())
+	noDrift(t, n, saved)
+	contains(t, mustApply(t, n, saved, true), "Nothing to change.")
+
+	n.MQSC("DEFINE QLOCAL(FULL); DEFINE QLOCAL(EMPTY); DEFINE SUB(S) TOPICSTR('s') DESTCLAS(MANAGED)")
+	n.Put("FULL", "kept")
+	mustBeRefused(t, n, saved, true, "AMQ8143E")
+	n.Drain("FULL")
+	n.Put(n.Attr("DISPLAY SUB(S)", "DEST"), "kept")
+	mustBeRefused(t, n, saved, true, "it would discard messages (1)")
+}
+
+func TestOmittedPasswordsStay(t *testing.T) {
+	n := start(t)
+	const define = "DEFINE CHANNEL(C) CHLTYPE(CLNTCONN) CONNAME('127.0.0.1') "
+	if text := mustApply(t, n, define+"PASSWORD('hush1')", false); strings.Contains(text, "hush") {
+		t.Error(text)
+	}
+	mustApply(t, n, define+"DESCR('new')", false)
+	mustApply(t, n, export(n), true)
+	if r := n.Diff("ALTER CHANNEL(C) CHLTYPE(CLNTCONN) PASSWORD('hush1')"); r.ExitCode() != 0 {
+		t.Error("the password is gone")
+	}
+	contains(t, mustApply(t, n, define+"DESCR('new') PASSWORD('hush2')", false), "* PASSWORD of CHANNEL(C)", "Commands run: 1")
+	contains(t, mustApply(t, n, define+"DESCR('new') PASSWORD(' ')", false), "PASSWORD(' ')")
+}
+
+func TestSecondApplyFinishesAfterAFailure(t *testing.T) {
+	n := start(t)
+	_, port, _ := strings.Cut(n.Addr, ":") // it is in use, which only the real START finds
+	script := "DEFINE QLOCAL(A); DEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(%s); START LISTENER(L)"
+	contains(t, n.Apply(strings.Replace(script, "%s", port, 1), apply.Run, false).Text(),
+		"DEFINE QLOCAL('A')", "Failed:\n  script:1: START LISTENER('L')", "2 of 3")
+	_, port, _ = strings.Cut(testnet.FreeAddr(t), ":")
+	mustApply(t, n, strings.Replace(script, "%s", port, 1), false)
+	n.WaitFor("DISPLAY LSSTATUS(L)", "RUNNING")
+}
+
+func TestRunningFlowIsDeployed(t *testing.T) {
+	n := start(t)
+	const script = `DEFINE QLOCAL(IN); DEFINE QLOCAL(OUT); DEFINE FLOW(F)
+DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN); DEFINE FNODE(O) FLOW(F) NTYPE(MQOUTPUT) QNAME(OUT); DEFINE FWIRE(F) FROM(I) TO(O)
+`
+	mustApply(t, n, script+"START FLOW(F)", false)
+	n.Put("IN", "1")
+	n.WaitDepth("OUT", 1)
+	mustBeRefused(t, n, strings.Replace(script, "QNAME(OUT)", "QNAME(NONE)", 1)+"DEFINE QLOCAL(B)", false, "NONE is not defined")
+	mustApply(t, n, strings.ReplaceAll(script, "(OUT)", "(NEW)"), false)
+	n.Put("IN", "2")
+	n.WaitDepth("NEW", 1)
+	n.MQSC("%s", n.Apply(script, apply.DryRun, false).Script())
+	n.Put("IN", "3")
+	n.WaitDepth("OUT", 2)
+}
+
+func TestSubscriptionsComeBeforeWhatPreventsThem(t *testing.T) {
+	mustApply(t, start(t), "DEFINE TOPIC(T) TOPICSTR('t'); DEFINE SUB(S) TOPICOBJ(T) DESTCLAS(MANAGED); ALTER TOPIC(T) DURSUB(NO)", false)
+}

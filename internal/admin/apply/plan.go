@@ -1,0 +1,280 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+)
+
+// way says how a step runs.
+type way int
+
+const (
+	alone       way = iota // after all earlier steps have succeeded
+	overlapping            // together with its neighbors, which do not depend on it
+	deployed               // in one deployment with its neighbors
+)
+
+// step is a command of a plan.
+type step struct {
+	text           string
+	command        *attr.Command
+	place          diff.Place
+	way            way
+	adds           bool // an object that the queue manager does not have
+	onlyForRunmqsc bool // a deployment stops and starts running flows by itself
+	done           bool
+}
+
+func (s *step) note(messages ...string) diff.Note {
+	lines := slices.DeleteFunc(strings.Split(s.text, "\n"), func(line string) bool { return strings.HasPrefix(line, "*") })
+	return diff.Note{Place: s.place, Command: cmp.Or(lines...), Messages: messages}
+}
+
+// maxCommandsPerObject allows for a DELETE, a DEFINE, and an ALTER of what DEFINE has taken from elsewhere.
+const maxCommandsPerObject = 3
+
+// planner builds a plan. Its scratch is always as the steps so far would leave the queue manager.
+type planner struct {
+	*Service
+	*goal
+	ctx     context.Context
+	scratch *executor.Scratch
+	id      auth.Identity
+	memory  alarm.Request
+	err     error
+
+	byClass            map[objdef.Class][]*change
+	failed             map[*change]bool
+	records            []*objdef.Def // the authority records before the first step
+	steps              []*step
+	failures, warnings []diff.Note
+	notRun             []diff.Note
+}
+
+// plan returns the steps that reach a goal, and reports those that would fail. With asCaller, they need the authority of id.
+func (s *Service) plan(ctx context.Context, id auth.Identity, asCaller bool, g *goal, report *Report) ([]*step, error) {
+	p, err := s.attempt(ctx, id, asCaller, g, false)
+	addsSubscription := slices.ContainsFunc(g.changes, func(c *change) bool { return c.Class == objdef.ClassSub && c.target != nil })
+	if err == nil && len(p.failures) > 0 && addsSubscription {
+		var second *planner
+		if second, err = s.attempt(ctx, id, asCaller, g, true); err == nil && len(second.failures) < len(p.failures) {
+			p = second
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	report.Failures, report.Warnings = append(report.Failures, p.failures...), append(report.Warnings, p.warnings...)
+	report.NotRun = append(report.NotRun, p.notRun...)
+	return p.steps, nil
+}
+
+// attempt plans once. With subscriptionsFirst, settings that prevent new subscriptions take effect after those of the goal exist.
+func (s *Service) attempt(ctx context.Context, id auth.Identity, asCaller bool, g *goal, subscriptionsFirst bool) (*planner, error) {
+	scratch, err := s.diffs.OpenCopy(id)
+	if err != nil {
+		return nil, err
+	}
+	id.Admin = id.Admin || !asCaller
+	p := &planner{Service: s, goal: g, ctx: ctx, scratch: scratch, id: id, memory: s.manager.Alarm.Watch(alarm.Script),
+		byClass: map[objdef.Class][]*change{}, failed: map[*change]bool{}, records: scratch.Definitions(objdef.ClassAuthrec)}
+	for _, group := range []bool{true, false} { // a member's copy follows the group's definition
+		for _, c := range g.changes {
+			if c.group == group {
+				p.byClass[c.Class] = append(p.byClass[c.Class], c)
+			}
+		}
+	}
+	p.arrange(subscriptionsFirst)
+	return p, errors.Join(p.err, scratch.Close())
+}
+
+// definitionOrder has what is named before what names it.
+var definitionOrder = []objdef.Class{objdef.ClassProcess, objdef.ClassNamelist, objdef.ClassAuthinfo, objdef.ClassComminfo,
+	objdef.ClassCFStruct, objdef.ClassQueue, objdef.ClassTopic, objdef.ClassChannel, objdef.ClassClntconn, objdef.ClassListener,
+	objdef.ClassService, objdef.ClassQmgr, objdef.ClassSub}
+
+// arrange is the order of a plan.
+func (p *planner) arrange(subscriptionsFirst bool) {
+	admission := p.newAdmission()
+	admission.restrict()
+	p.restrictAuthority(len(admission.pending) > 0)
+	p.delete(objdef.ClassSub, objdef.ClassTopic, objdef.ClassClntconn, objdef.ClassListener, objdef.ClassService)
+	if admission.stillRestricts() { // those who lose access must not reach the new objects
+		admission.finish()
+	}
+	if subscriptionsFirst {
+		p.define(admission, export.AdmittingSubscriptions)
+	}
+	p.define(admission, func(d *objdef.Def) *objdef.Def { return d })
+	needGrants := p.flowsHaveUsers()
+	if !needGrants {
+		p.replaceFlows()
+		p.deleteUnused()
+	}
+	admission.finish()
+	p.delete(objdef.ClassAuthinfo)
+	p.grantAuthority()
+	if needGrants {
+		p.replaceFlows()
+		p.deleteUnused()
+	}
+	p.operate()
+}
+
+// deleteUnused deletes the objects that the old definitions of others may have named.
+func (p *planner) deleteUnused() {
+	p.delete(objdef.ClassChannel, objdef.ClassQueue, objdef.ClassProcess, objdef.ClassNamelist, objdef.ClassComminfo, objdef.ClassCFStruct)
+}
+
+// delete deletes the objects that the goal lacks. It also deletes topics and subscriptions that must be replaced, because
+// another may need their topic string.
+func (p *planner) delete(classes ...objdef.Class) {
+	for _, class := range classes {
+		for _, c := range p.byClass[class] {
+			if c.target == nil || (class == objdef.ClassTopic || class == objdef.ClassSub) && statement.Replaces(c.live, c.target) {
+				p.reach(c, nil)
+			}
+		}
+	}
+}
+
+// define creates and alters objects, except for what is left to admission.
+func (p *planner) define(admission *admission, adapt func(*objdef.Def) *objdef.Def) {
+	first := len(p.steps)
+	for _, class := range definitionOrder {
+		for _, c := range p.byClass[class] {
+			switch {
+			case c.target == nil, admission.owns[c]:
+			case class == objdef.ClassQmgr:
+				p.reach(c, withValuesOf(adapt(c.target), p.current(c), "CHLAUTH", "CONNAUTH"))
+			default:
+				p.reach(c, adapt(c.target))
+			}
+		}
+	}
+	for _, s := range p.steps[first:] {
+		if s.adds && !objdef.SystemDefault(&objdef.Def{Kind: s.command.Kind, Name: s.command.Name}) {
+			s.way = overlapping
+		}
+	}
+}
+
+// withValuesOf returns d with some attributes of another definition.
+func withValuesOf(d, other *objdef.Def, keywords ...string) *objdef.Def {
+	d = d.Clone()
+	for _, keyword := range keywords {
+		d.Set(keyword, other.Get(keyword))
+	}
+	return d
+}
+
+func (p *planner) current(c *change) *objdef.Def {
+	if !c.group {
+		return p.scratch.Definition(c.Key)
+	}
+	d, err := p.scratch.GroupDefinition(c.Key)
+	p.err = cmp.Or(p.err, err)
+	return d
+}
+
+// reach adds the steps that give an object a definition.
+func (p *planner) reach(c *change, target *objdef.Def) {
+	next := statement.Goal{Def: target, Passwords: c.passwords}
+	if private := p.scratch.Definition(c.Key); c.group && target != nil && private != nil && private.Get("QSGDISP") != "COPY" {
+		for _, local := range p.byClass[c.Class] { // the copy needs its name
+			if local.Key == c.Key && !local.group {
+				p.reach(local, nil)
+			}
+		}
+	}
+	for n := 0; !p.failed[c] && p.err == nil; n++ {
+		if target != nil {
+			template := c.Key
+			template.Name = objdef.TemplateOf(target.Kind)
+			next.Template = p.scratch.Definition(template)
+		}
+		s, needed := statement.Next(p.current(c), next)
+		switch {
+		case !needed:
+			return
+		case n == maxCommandsPerObject:
+			p.refuse(c, "no command gives it this definition")
+		default:
+			p.failed[c] = p.add(s, c) == nil
+		}
+		if s.Verb == "DEFINE" {
+			p.warnOfPasswords(c)
+		}
+		if s.Verb != "DELETE" {
+			next.Passwords = nil // their stored form is salted, so it stays different
+		}
+	}
+}
+
+// warnOfPasswords names the passwords that a new definition should have, and that no command of the scripts gives.
+func (p *planner) warnOfPasswords(c *change) {
+	for i := range c.target.Schema.Attrs {
+		a := &c.target.Schema.Attrs[i]
+		if _, given := c.passwords[a.Name]; a.Hidden && !given && !objdef.Blank(c.target.Val(i)) {
+			p.warnings = append(p.warnings, c.note(a.Name+" is not set; set it with ALTER"))
+		}
+	}
+}
+
+func (c *change) note(message string) diff.Note {
+	d := cmp.Or(c.target, c.live)
+	return diff.Note{Place: c.place, Command: changelog.Title(string(d.Kind), changelog.NameOf(d)), Messages: []string{message}}
+}
+
+func (p *planner) refuse(c *change, why string) {
+	p.failures, p.failed[c] = append(p.failures, c.note(why)), true
+}
+
+// add tries a command, and appends it to the plan. It returns nil if the command would fail or discard messages.
+func (p *planner) add(s statement.Statement, c *change) *step {
+	next := &step{text: s.String(), place: c.place, adds: s.Verb == "DEFINE" && c.live == nil}
+	var err error
+	if next.command, err = s.Command(executor.For(p.manager).InGroup()); err != nil {
+		p.failures = append(p.failures, next.note(err.Error()))
+		return nil
+	}
+	return p.try(next)
+}
+
+func (p *planner) try(s *step) *step {
+	if p.err = cmp.Or(p.err, p.ctx.Err(), p.memory.Check()); p.err != nil {
+		return nil
+	}
+	outcome := p.scratch.Try(p.ctx, s.command, p.id)
+	discarded := 0
+	for _, t := range outcome.Changes {
+		discarded += t.Messages
+	}
+	switch {
+	case outcome.Reply.Failed():
+		p.failures = append(p.failures, s.note(diff.Problems(outcome.Reply)...))
+		return nil
+	case discarded > 0:
+		p.failures = append(p.failures, s.note(fmt.Sprintf("it would discard messages (%d); get or move them first", discarded)))
+		return nil
+	case len(outcome.Doubts) > 0 && !outcome.Action:
+		p.warnings = append(p.warnings, s.note(outcome.Doubts...))
+	}
+	p.steps = append(p.steps, s)
+	return s
+}

@@ -1,0 +1,123 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+)
+
+// Report is a plan, and how far it has run. Its JSON form is the output of qmgrd apply --json.
+type Report struct {
+	QueueManager string        `json:"queueManager"`
+	Plan         []Step        `json:"plan"`
+	Failures     []diff.Note   `json:"failures"`
+	Warnings     []diff.Note   `json:"warnings"`
+	NotRun       []diff.Note   `json:"notRun"` // commands of the files that define nothing
+	Left         []diff.Change `json:"left"`   // differences that the plan leaves
+}
+
+// Step is one command of a plan.
+type Step struct {
+	Command string `json:"command"` // without passwords
+	Done    bool   `json:"done"`
+}
+
+func newReport(queueManager string) *Report {
+	return &Report{QueueManager: queueManager, Plan: []Step{}, Failures: []diff.Note{}, Warnings: []diff.Note{}, NotRun: []diff.Note{},
+		Left: []diff.Change{}}
+}
+
+func (r *Report) list(steps []*step) {
+	for _, s := range steps {
+		r.Plan = append(r.Plan, Step{s.text, s.done})
+	}
+}
+
+// Failed reports whether a command has failed, or would fail.
+func (r *Report) Failed() bool { return len(r.Failures) > 0 }
+
+// Done counts the commands that have run.
+func (r *Report) Done() (n int) {
+	for _, s := range r.Plan {
+		if s.Done {
+			n++
+		}
+	}
+	return n
+}
+
+// ExitCode is 10 after a failure, 2 if the plan has commands that have not run, and otherwise 0.
+func (r *Report) ExitCode() int {
+	switch {
+	case r.Failed():
+		return 10
+	case r.Done() < len(r.Plan):
+		return 2
+	}
+	return 0
+}
+
+// remarks returns what there is to say beside the commands.
+func (r *Report) remarks(failureTitle string) []string {
+	lines := slices.Concat(diff.Section("Warnings", r.Warnings), diff.Section("Not run", r.NotRun))
+	if len(r.Left) > 0 {
+		lines = append(lines, "Differences that stay:")
+	}
+	for _, c := range r.Left {
+		for _, line := range c.Lines() {
+			lines = append(lines, "  "+line)
+		}
+	}
+	return append(lines, diff.Section(failureTitle, r.Failures)...)
+}
+
+// Script returns the plan as MQSC, with everything else in comments. If a command would fail, the plan is in comments too.
+func (r *Report) Script() string {
+	var b strings.Builder
+	for _, s := range r.Plan {
+		if r.Failed() {
+			comment(&b, strings.Split(s.Command, "\n")...)
+		} else {
+			b.WriteString(s.Command + "\n")
+		}
+	}
+	comment(&b, r.remarks("Would fail")...)
+	if r.ExitCode() == 0 {
+		comment(&b, "Nothing to change.")
+	}
+	return b.String()
+}
+
+func comment(b *strings.Builder, lines ...string) {
+	for _, line := range lines {
+		b.WriteString("* " + textfile.Escape(line) + "\n")
+	}
+}
+
+// Text describes a run for a terminal.
+func (r *Report) Text() string {
+	var lines []string
+	for _, s := range r.Plan {
+		if s.Done {
+			lines = append(lines, strings.Split(s.Command, "\n")...)
+		}
+	}
+	switch done := r.Done(); {
+	case r.Failed() && done == 0:
+		lines = append(append(lines, r.remarks("Refused")...), "Nothing was changed.")
+	case r.Failed():
+		lines = append(append(lines, r.remarks("Failed")...),
+			fmt.Sprintf("Only the commands above have run, %d of %d. Remove the cause, and apply again.", done, len(r.Plan)))
+	case done == 0:
+		lines = append(r.remarks(""), "Nothing to change.")
+	default:
+		lines = append(append(lines, r.remarks("")...), fmt.Sprintf("Applied. Commands run: %d.", done))
+	}
+	for i, line := range lines {
+		lines[i] = textfile.Escape(line) + "\n"
+	}
+	return strings.Join(lines, "")
+}

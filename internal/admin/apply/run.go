@@ -1,0 +1,94 @@
+package apply
+
+import (
+	"context"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// run runs the steps up to the first batch in which one fails.
+func run(ctx context.Context, caller Caller, steps []*step, report *Report) {
+	for len(steps) > 0 && !report.Failed() {
+		batch := steps[:batchSize(steps)]
+		if batch[0].way == deployed {
+			deploy(ctx, caller, batch, report)
+		} else {
+			submit(ctx, caller, batch, report)
+		}
+		steps = steps[len(batch):]
+	}
+}
+
+// batchSize returns how many of the first steps run together.
+func batchSize(steps []*step) int {
+	first, n := steps[0], 1
+	for n < len(steps) && steps[n].way == first.way &&
+		(first.way == deployed || first.way == overlapping && n < mqsc.MaxOutstanding && steps[n].command.Kind == first.command.Kind) {
+		n++
+	}
+	return n
+}
+
+func submit(ctx context.Context, caller Caller, batch []*step, report *Report) {
+	pending := make([]mqsc.Pending, len(batch))
+	for i, s := range batch { // the limit protects messages that have arrived since the plan was checked
+		pending[i] = caller.Executor.Submit(qmgr.WithDiscardLimit(ctx, &qmgr.DiscardLimit{}), s.command)
+	}
+	for i, s := range batch {
+		reply := pending[i].Wait(ctx)
+		s.done = !reply.Failed()
+		if !s.done {
+			report.Failures = append(report.Failures, s.note(diff.Problems(reply)...))
+		}
+	}
+}
+
+func deploy(ctx context.Context, caller Caller, batch []*step, report *Report) {
+	failures, warnings := caller.Deploy(ctx, deploymentOf(batch), false)
+	if len(warnings) > 0 {
+		report.Warnings = append(report.Warnings, deploymentNote(batch, warnings))
+	}
+	if len(failures) > 0 {
+		report.Failures = append(report.Failures, deploymentNote(batch, failures))
+	}
+	for _, s := range batch {
+		s.done = len(failures) == 0
+	}
+}
+
+// checkDeployment asks for the objections to the plan's flows, with the queues that the plan adds before them.
+func checkDeployment(ctx context.Context, caller Caller, steps []*step, report *Report) {
+	var queues, flows []*step
+	for _, s := range steps {
+		switch {
+		case s.way == deployed:
+			flows = append(flows, s)
+		case s.adds && objdef.ClassOf(s.command.Kind) == objdef.ClassQueue:
+			queues = append(queues, s)
+		}
+	}
+	if len(flows) == 0 {
+		return
+	}
+	if failures, _ := caller.Deploy(ctx, deploymentOf(append(queues, flows...)), true); len(failures) > 0 {
+		report.Failures = append(report.Failures, deploymentNote(flows, failures))
+	}
+}
+
+func deploymentOf(steps []*step) string {
+	var script strings.Builder
+	for _, s := range steps {
+		if !s.onlyForRunmqsc {
+			script.WriteString(s.text + "\n")
+		}
+	}
+	return script.String()
+}
+
+func deploymentNote(steps []*step, messages []string) diff.Note {
+	return diff.Note{Place: steps[0].place, Command: "the deployment of the flows", Messages: messages}
+}

@@ -1,0 +1,156 @@
+package diff
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Comparison is the comparison of Drift, with the definitions and with what the scripts say about each.
+type Comparison struct {
+	Objects            []Object // those that the scripts mention come first, in their order
+	Operations         []Operation
+	Failures, Warnings []Note
+	Definitions        map[string]int // by file: how many of its commands define, alter or delete
+
+	trial    *trial
+	live     map[objectKey]*objdef.Def
+	liveCopy *executor.Scratch // opened when a command first needs it
+}
+
+// Object is an object or record that the queue manager has, or that a new one has after the scripts.
+type Object struct {
+	Key            qmgr.Key
+	Group          bool        // the QSGDISP(GROUP) definition
+	Live, Expected *objdef.Def // either may be nil
+	Place          Place
+	Mention
+}
+
+// Mention is what scripts say about an object.
+type Mention struct {
+	Whole    bool // they define, set or delete it, and do not only alter it
+	commands []*attr.Command
+}
+
+// Operation is a command that changes no definition.
+type Operation struct {
+	Note
+	Parsed *attr.Command
+}
+
+func (m *Mention) add(c *attr.Command, change executor.Transition) {
+	if change.New == nil || c.Verb == "DEFINE" || c.Verb == "SET" {
+		m.Whole, m.commands = true, nil
+	}
+	m.commands = append(m.commands, c)
+}
+
+// Mentioned reports whether any command concerns the object.
+func (m *Mention) Mentioned() bool { return len(m.commands) > 0 }
+
+// Named returns the last value that the scripts give to an attribute. A password is in plaintext.
+func (m *Mention) Named(keyword string) (string, bool) {
+	for _, c := range slices.Backward(m.commands) {
+		if c.Has(keyword) {
+			return c.Peek(keyword), true
+		}
+	}
+	return "", false
+}
+
+// Compare runs scripts on a new queue manager, as Drift does. In addition they may alter or delete what only the live one has,
+// and delete what neither has. The caller has the turn.
+func (s *Service) Compare(ctx context.Context, id auth.Identity, scripts []Script) (*Comparison, error) {
+	c := &Comparison{Definitions: map[string]int{}}
+	t, err := s.runOnNew(ctx, id, scripts, c)
+	if c.liveCopy != nil {
+		err = errors.Join(err, c.liveCopy.Close())
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.Failures, c.Warnings, c.live, c.liveCopy = append(t.report.Failures, c.Failures...), t.report.Warnings, nil, nil
+	c.Objects = make([]Object, len(t.order))
+	for i, h := range t.order {
+		c.Objects[i] = Object{h.key.Key, h.key.group, h.before, h.after, h.place, h.Mention}
+	}
+	return c, ctx.Err()
+}
+
+// Describe returns the difference between two definitions of an object, as a report shows it. Either may be nil.
+func (c *Comparison) Describe(o *Object, before, after *objdef.Def) []Change {
+	if before == after {
+		return nil
+	}
+	changes := c.trial.describe(&history{before: before, after: after})
+	for i := range changes {
+		changes[i].Group = o.Group
+	}
+	return changes
+}
+
+func findsNothing(reply *attr.Reply) bool {
+	return reply.Failed() && slices.Contains([]int32{mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRCCF_CHANNEL_NOT_FOUND,
+		mqi.MQRCCF_CHLAUTH_NOT_FOUND, mqi.MQRCCF_PROFILE_NAME_ERROR, mqi.MQRC_NO_SUBSCRIPTION}, reply.RC)
+}
+
+// retryOnLive tries a command on the live definitions if it has found no object among the new ones.
+func (c *Comparison) retryOnLive(ctx context.Context, cmd *attr.Command, first executor.Outcome) executor.Outcome {
+	action := command.ParamOf(cmd, "ACTION")
+	removes := cmd.Verb == "DELETE" || cmd.Verb == "SET" && strings.HasPrefix(action, "REMOVE")
+	missed := findsNothing(first.Reply) || removes && !first.Reply.Failed() && (len(first.Changes) == 0 || action == "REMOVEALL")
+	if !missed || !removes && (cmd.Verb == "DEFINE" || cmd.Verb == "SET") {
+		return first
+	}
+	t := c.trial
+	if c.liveCopy == nil {
+		definitions := map[qmgr.Key]*objdef.Def{}
+		for k, d := range c.live {
+			if !k.group {
+				definitions[k.Key] = d
+			}
+		}
+		opened, err := executor.OpenFreshScratch(t.service.manager, t.service.commands(), definitions)
+		if err != nil {
+			return executor.Outcome{Reply: command.Interrupted(err)}
+		}
+		c.liveCopy, opened.Redacted = opened, t.redacted
+		for k, d := range c.live {
+			if k.group {
+				opened.SetGroupDefinition(k.Key, d)
+			}
+		}
+	}
+	second := c.liveCopy.Try(ctx, cmd, t.id)
+	if findsNothing(second.Reply) && (removes || cmd.Verb == "STOP") {
+		second.Reply = command.Done("")
+	}
+	second.Changes = append(slices.DeleteFunc(second.Changes, func(change executor.Transition) bool {
+		h := t.objects[objectKey{change.Key, change.Group}]
+		return h != nil && h.Whole
+	}), first.Changes...)
+	return second
+}
+
+// note files a command that has been tried.
+func (c *Comparison) note(p *pending, n Note) {
+	switch {
+	case p.Action:
+		c.Operations = append(c.Operations, Operation{n, p.command})
+		return
+	case !objdef.Blank(p.command.Peek("CMDSCOPE")):
+		n.Messages = []string{"CMDSCOPE cannot be applied; apply the files to each member, or use QSGDISP(GROUP)"}
+		c.Failures = append(c.Failures, n)
+	}
+	c.Definitions[n.File]++
+}
