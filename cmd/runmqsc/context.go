@@ -30,7 +30,7 @@ func (s *session) openContext(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.door, s.qmgr = &door{qmgr: c.QMgr, context: s.f.qmgr, client: client}, c.QMgr
+	s.door, s.qmgr = &door{qmgr: c.QMgr, context: s.f.qmgr, vars: c.Vars, client: client}, c.QMgr
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -34,8 +35,9 @@ func (e *refusedError) Error() string { return e.text }
 // door sends scripts to one manager.
 type door struct {
 	socket, qmgr string
-	target       string // in indirect mode, the queue manager that runs the commands
-	context      string // @NAME, if the queue manager is reached through its HTTPS port
+	target       string           // in indirect mode, the queue manager that runs the commands
+	context      string           // @NAME, if the queue manager is reached through its HTTPS port
+	vars         variables.Values // of the context
 	client       *adminsock.Client
 }
 

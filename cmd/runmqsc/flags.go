@@ -10,26 +10,28 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 )
 
 // maxWait is the greatest value of -w, in seconds.
 const maxWait = 999999
 
 type flags struct {
-	noEcho   bool          // -e
-	verify   bool          // -v
-	wait     time.Duration // -w
-	zos      bool          // -x
-	gateway  string        // -m
-	client   bool          // -c
-	user     string        // -u
-	files    []string      // -f
-	commands []string      // --command
-	ccdt     bool          // -n
-	prompt   string        // -p
-	data     string        // --data
-	json     bool          // --json
-	view     view          // --table, --sort, --filter and --hide-system
+	noEcho   bool            // -e
+	verify   bool            // -v
+	wait     time.Duration   // -w
+	zos      bool            // -x
+	gateway  string          // -m
+	client   bool            // -c
+	user     string          // -u
+	files    []string        // -f
+	commands []string        // --command
+	ccdt     bool            // -n
+	prompt   string          // -p
+	data     string          // --data
+	json     bool            // --json
+	view     view            // --table, --sort, --filter and --hide-system
+	vars     variables.Flags // --var and --var-file
 	help     bool
 	version  bool
 	qmgr     string
@@ -39,7 +41,8 @@ type flags struct {
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file]... [-p prompt] [--json]
                [--table] [--sort attribute] [--filter condition] [--hide-system]
-               [--command text] [--data dir] [queue manager]
+               [--command text] [--var name=value]... [--var-file file]...
+               [--data dir] [queue manager]
 
 runmqsc runs the MQSC commands on standard input. On a terminal it has history and tab
 completion, and "? DEFINE QLOCAL" explains a command. \? lists the shell's own commands.
@@ -57,6 +60,8 @@ Options:
               Both are checked according to CHCKLOCL of the CONNAUTH object
   -f file     read commands from a file; may be repeated
   --command text      run this MQSC instead of standard input; may be repeated
+  --var name=value    replace +name+ in names and values; may be repeated
+  --var-file file     the same for each line of a file
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
   --table     print one row for each object. The next three options imply it
@@ -136,15 +141,15 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 		f.view.on = true
 	case "hide-system":
 		f.view.on, f.view.hideSystem = true, true
-	case "sort", "filter", "command":
+	case "sort", "filter", "command", "var", "var-file":
 		if !has && len(rest) > 0 {
 			val, rest = rest[0], rest[1:]
 		}
 		if val == "" {
 			return nil, fmt.Errorf("--%s needs a value", name)
 		}
-		if name == "command" {
-			f.commands = append(f.commands, val)
+		if list := map[string]*[]string{"command": &f.commands, "var": &f.vars.Assignments, "var-file": &f.vars.Files}[name]; list != nil {
+			*list = append(*list, val)
 			return rest, nil
 		}
 		if f.view.on = true; name == "filter" {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func (s *session) run(ctx context.Context) int {
 		return s.refuse(what)
 	}
 	defer s.closeFiles()
-	if err := s.openFiles(); err != nil {
+	if err := cmp.Or(s.openFiles(), s.f.vars.Load()); err != nil {
 		return s.refuse(err.Error())
 	}
 	if s.f.verify {
@@ -268,7 +269,7 @@ func (s *session) verify(ctx context.Context) int {
 		}
 	}
 	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
-		return verifier{s.f.qmgr}.script(ctx, in.text, s.out, o, 0)
+		return verifier{s.f.qmgr}.script(ctx, s.withVariables(in.text), s.out, o, 0)
 	})
 	if err != nil {
 		return s.refuse(err.Error())

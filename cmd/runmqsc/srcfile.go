@@ -4,11 +4,22 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
-// withSources adds the files that a script names in DEFINE ESQL SRCFILE. file is the script's own, or "".
+// withVariables replaces the variables of the flags and of the context.
+func (s *session) withVariables(script io.Reader) io.Reader {
+	var own variables.Values
+	if d, ok := s.door.(*door); ok {
+		own = d.vars
+	}
+	return mqsc.Substitute(script, s.f.vars.With(own))
+}
+
+// withSources replaces the variables, and adds the files that a script names in DEFINE ESQL SRCFILE. file is the script's own, or "".
 func (s *session) withSources(script io.Reader, file string) io.Reader {
-	return mqsc.AttachSources(script, paths.OpenBeside(file), func(err error) { fmt.Fprintf(s.err, "runmqsc: %v\n", err) })
+	report := func(err error) { fmt.Fprintf(s.err, "runmqsc: %v\n", err) }
+	return mqsc.AttachSources(s.withVariables(script), paths.OpenBeside(file), report)
 }

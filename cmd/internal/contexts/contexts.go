@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
@@ -30,6 +31,7 @@ type Context struct {
 	PasswordFile string `json:"password-file,omitempty"`
 	Fingerprint  string `json:"fingerprint,omitempty"`
 	TLS
+	Vars variables.Values `json:"vars,omitempty"`
 }
 
 const (
@@ -175,6 +177,13 @@ func (c *Context) normalize() (err error) {
 	case c.Fingerprint != "" && c.CA != "":
 		return errors.New("--fingerprint and --tls-ca are mutually exclusive")
 	}
+	stored := c.Vars
+	c.Vars = variables.Values{}
+	for name, value := range stored {
+		if err := c.Vars.Set(name, value); err != nil {
+			return fmt.Errorf("vars: %w", err)
+		}
+	}
 	if c.URL, err = parseURL(c.URL); err == nil && c.Fingerprint != "" {
 		c.Fingerprint, err = parseFingerprint(c.Fingerprint)
 	}
@@ -212,6 +221,9 @@ func (c *Context) Save() error {
 		return err
 	}
 	data, err := json.MarshalIndent(c, "", "  ")
+	if len(data) >= maxFileSize {
+		return fmt.Errorf("a context holds at most %d KiB; give large variables with --var-file when you use it", maxFileSize>>10)
+	}
 	if err := cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package contexts
 
 import (
 	"encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -67,7 +68,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, err := parse(stored); err != nil || *again != *c || !strings.HasPrefix(c.URL, "https://") {
+		if again, err := parse(stored); err != nil || !reflect.DeepEqual(again, c) || !strings.HasPrefix(c.URL, "https://") {
 			t.Errorf("%q is stored as %s, and read as %+v: %v", text, stored, again, err)
 		}
 	})

@@ -16,6 +16,7 @@ import (
 
 type applyFlags struct {
 	dryRun, prune, json bool
+	files               templates
 }
 
 // ApplyCommand returns qmgrd apply.
@@ -32,16 +33,20 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.run(e, dir, args[0], args[1:])
+			if err := f.files.read(e, args[1:]); err != nil {
+				return err
+			}
+			return f.run(e, dir, args[0])
 		}}
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the plan as MQSC, and change nothing")
 	c.Flags().BoolVar(&f.prune, "prune", false, "also delete or reset what the files do not mention")
 	c.Flags().BoolVar(&f.json, "json", false, "print the report as JSON")
+	variableFlags(c, &f.files.vars)
 	return c
 }
 
-func (f *applyFlags) run(e *cli.Env, dir, qm string, files []string) error {
-	scripts, err := readScripts(e, files, readDiffScript)
+func (f *applyFlags) run(e *cli.Env, dir, qm string) error {
+	scripts, err := f.files.scriptsFor(e, qm)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
@@ -26,13 +27,17 @@ func ContextCommand(e *cli.Env) *cobra.Command {
 
 func contextAddCommand(e *cli.Env) *cobra.Command {
 	var added contexts.Context
+	var vars variables.Flags
 	c := &cobra.Command{Use: "add NAME", Short: "create a context", Args: cli.ArgsOf("add NAME"),
 		Long: "add checks the server's certificate and asks for the name of its queue manager. It sends no password.\n" +
 			"With --qmgr it does not contact the server.",
 		Example: cli.Examples("qmgrd context add prod --url https://mq1.example.com:9443 --user ops --tls-ca ca.pem",
 			"qmgrd context add test --url 'localhost(9443)' --user admin --password-file password --fingerprint 5E:0B:...:C4"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			added.Name = args[0]
+			if err := vars.Load(); err != nil {
+				return err
+			}
+			added.Name, added.Vars = args[0], vars.With(nil)
 			return addContext(e, &added)
 		}}
 	f := c.Flags()
@@ -42,6 +47,7 @@ func contextAddCommand(e *cli.Env) *cobra.Command {
 	f.StringVar(&added.PasswordFile, "password-file", "", "`file` whose first line is the password (default: ask at the terminal)")
 	f.StringVar(&added.Fingerprint, "fingerprint", "", "trust only the certificate with this SHA-256 `fingerprint`, which the server logs")
 	cli.TLSFlags(c, &added.TLS, "--url")
+	variableFlags(c, &vars)
 	f.Bool("tls", true, "a context always uses TLS")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if on, _ := f.GetBool("tls"); !on {

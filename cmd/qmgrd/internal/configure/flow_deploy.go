@@ -1,6 +1,7 @@
 package configure
 
 import (
+	"bytes"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -63,7 +64,11 @@ func readDeployment(e *cli.Env, name string, room int) ([]byte, error) {
 		return nil, fmt.Errorf("%s: deploy the script that names this file in DEFINE ESQL, or its project folder", name)
 	}
 	if !flowimport.IsProject(name) {
-		return readDiffScript(e, name, room)
+		text, err := readFile(e, name, room)
+		if err != nil {
+			return nil, err
+		}
+		return withSources(e, bytes.NewReader(text), name, room)
 	}
 	result, err := flowimport.Import(name)
 	if err != nil {

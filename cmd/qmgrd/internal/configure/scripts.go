@@ -1,0 +1,107 @@
+package configure
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/variables"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+var errScriptsTooLarge = fmt.Errorf("the scripts are larger than %d MiB", diff.MaxInput>>20)
+
+// readScripts reads the files of one request.
+func readScripts(e *cli.Env, files []string, read func(e *cli.Env, name string, room int) ([]byte, error)) ([]diff.Script, error) {
+	var scripts []diff.Script
+	room := diff.MaxInput
+	for _, name := range files {
+		text, err := read(e, name, room)
+		if err != nil {
+			return nil, err
+		}
+		scripts, room = append(scripts, diff.Script{Name: name, Text: text}), room-len(text)
+	}
+	return scripts, nil
+}
+
+// readFile reads at most room bytes from a file, or from standard input for "-".
+func readFile(e *cli.Env, name string, room int) ([]byte, error) {
+	if name == "-" {
+		return readAtMost(e.Stdin, name, room)
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return readAtMost(f, name, room)
+}
+
+func readAtMost(in io.Reader, name string, room int) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(in, int64(room)+1))
+	if len(text) > room {
+		err = errScriptsTooLarge
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
+}
+
+// withSources returns a script of at most room bytes, with the files that it names in SRCFILE.
+func withSources(e *cli.Env, in io.Reader, name string, room int) ([]byte, error) {
+	report := func(err error) { fmt.Fprintf(e.Stderr, "%s: %s\n", name, textfile.Escape(err.Error())) }
+	text, err := readAtMost(mqsc.AttachSources(in, paths.OpenBeside(name), report), name, room)
+	if err == nil && len(bytes.TrimSpace(text)) == 0 { // such as a failed export, which must not pass a check for drift
+		return nil, fmt.Errorf("%s: the script is empty", name)
+	}
+	return text, err
+}
+
+// templates are the files of diff and apply, before their variables are replaced.
+type templates struct {
+	vars  variables.Flags
+	names []string
+	texts map[string][]byte
+}
+
+func variableFlags(c *cobra.Command, f *variables.Flags) {
+	c.Flags().StringArrayVar(&f.Assignments, "var", nil, "replace +NAME+ in the scripts: `NAME=VALUE`; may be repeated")
+	c.Flags().StringArrayVar(&f.Files, "var-file", nil, "`file` with a NAME=VALUE on each line; may be repeated")
+}
+
+func (t *templates) read(e *cli.Env, names []string) error {
+	if err := t.vars.Load(); err != nil {
+		return err
+	}
+	files, err := readScripts(e, names, readFile)
+	t.names, t.texts = names, map[string][]byte{}
+	for _, file := range files {
+		t.texts[file.Name] = file.Text
+	}
+	return err
+}
+
+// scriptsFor returns the scripts for a queue manager or a context.
+func (t *templates) scriptsFor(e *cli.Env, qm string) ([]diff.Script, error) {
+	var own variables.Values
+	if contexts.Selects(qm) {
+		c, err := contexts.Load(qm)
+		if err != nil {
+			return nil, err
+		}
+		own = c.Vars
+	}
+	return readScripts(e, t.names, func(e *cli.Env, name string, room int) ([]byte, error) {
+		return withSources(e, mqsc.Substitute(bytes.NewReader(t.texts[name]), t.vars.With(own)), name, room)
+	})
+}

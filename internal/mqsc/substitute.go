@@ -1,0 +1,159 @@
+package mqsc
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+)
+
+// maxPassage limits the lines that a Passages reader holds for one command.
+const maxPassage = 2 * maxSourceCommand
+
+// Passage is a run of whole lines in which every command that begins also ends.
+type Passage struct {
+	Text     string // as written, with its line ends
+	Line     int    // of its beginning
+	Commands []*Source
+}
+
+// Passages divides a script into the shortest passages.
+type Passages struct {
+	in    *bufio.Reader
+	join  Joiner
+	lines int
+}
+
+// NewPassages begins to read a script.
+func NewPassages(script io.Reader) *Passages {
+	return &Passages{in: bufio.NewReaderSize(textfile.NewReader(script), maxLine)}
+}
+
+// Next returns the next passage, or io.EOF. After any other error, no command of the passage may run.
+func (r *Passages) Next() (Passage, error) {
+	p := Passage{Line: r.lines + 1}
+	var text strings.Builder
+	for {
+		line, err := r.in.ReadSlice('\n')
+		switch text.Write(line); {
+		case errors.Is(err, bufio.ErrBufferFull), text.Len() > maxPassage:
+			return p, errors.New("a line or a command is too long")
+		case err != nil && (err != io.EOF || text.Len() == 0):
+			return p, err
+		}
+		p.Commands = append(p.Commands, r.join.Add(strings.TrimSuffix(string(line), "\n")).Commands...)
+		if err != nil && r.join.Pending() {
+			if last := r.join.Finish(); last != nil {
+				p.Commands = append(p.Commands, last)
+			}
+		}
+		if r.lines = r.join.num; err != nil || !r.join.Pending() {
+			p.Text = text.String()
+			return p, nil
+		}
+	}
+}
+
+// Intact reports whether the texts of the commands can stand for the passage. They cannot if one is cut off or badly encoded.
+func (p *Passage) Intact() bool {
+	for _, s := range p.Commands {
+		if s.Over || s.CheckForm() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// OneCommand returns the text of a command so that it can be read again, without a line end.
+func OneCommand(text string) string {
+	if len(text) > maxLine/2 {
+		text = breakLong(text)
+	}
+	if strings.HasSuffix(text, "+") || strings.HasSuffix(text, "-") { // it must not continue
+		text += ";"
+	}
+	return text
+}
+
+// Substitute passes a script through, and replaces +NAME+ in its names and values, except in the SOURCE of ESQL. values has the
+// names in upper case, and no control characters. Each command begins on the line where it began.
+func Substitute(script io.Reader, values map[string]string) io.Reader {
+	if len(values) == 0 {
+		return script
+	}
+	return &substituter{passages: NewPassages(script), values: values}
+}
+
+type substituter struct {
+	passages *Passages
+	values   map[string]string
+	out      bytes.Buffer
+	err      error
+}
+
+func (s *substituter) Read(p []byte) (int, error) {
+	for s.err == nil && (s.out.Len() == 0 || s.out.Len() < len(p) && s.passages.in.Buffered() > maxWritten) { // each read costs a sync
+		var passage Passage
+		if passage, s.err = s.passages.Next(); s.err == nil {
+			s.out.WriteString(s.rewrite(&passage))
+		}
+	}
+	if s.out.Len() == 0 {
+		return 0, s.err
+	}
+	return s.out.Read(p)
+}
+
+func (s *substituter) rewrite(p *Passage) string {
+	lines, changed := make([]string, strings.Count(strings.TrimSuffix(p.Text, "\n"), "\n")+1), false
+	for _, source := range p.Commands {
+		text := s.command(source.Text)
+		changed = changed || text != source.Text
+		first, _ := source.Place(0)
+		line := &lines[min(first-p.Line, len(lines)-1)]
+		if *line != "" {
+			*line += "; "
+		}
+		*line += OneCommand(text)
+	}
+	if !changed || !p.Intact() {
+		return p.Text
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func (s *substituter) command(text string) string {
+	raw, err := scanCommand(text)
+	if err != nil { // the queue manager reports it
+		return text
+	}
+	var b strings.Builder
+	at := 0
+	for _, p := range append([]rawParam{raw.object}, raw.params...) {
+		for _, it := range p.items {
+			value := attr.ReplaceInserts(it.text, s.value)
+			if value == it.text || upper(p.key) == "SOURCE" {
+				continue
+			}
+			if it.quoted || value == "" || strings.ContainsFunc(value, needsQuotes) {
+				value = quoteText(value)
+			}
+			b.WriteString(text[at:it.pos] + value)
+			at = it.end
+		}
+	}
+	return b.String() + text[at:]
+}
+
+func (s *substituter) value(name string) (string, bool) {
+	value, ok := s.values[upper(name)]
+	return value, ok
+}
+
+func needsQuotes(r rune) bool {
+	return !(r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || strings.ContainsRune("._/%*+-", r))
+}
