@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
@@ -91,6 +92,7 @@ type daemon struct {
 	flows    *flow.Engine
 	spans    spanExport
 	diffs    *diff.Service
+	applies  *apply.Service
 	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
 	foreground sync.Map
 

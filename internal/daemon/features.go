@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
@@ -46,6 +47,11 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	m, err := qmgr.Open(f.options)
 	d.diffs = diff.New(m, d.scratchCommands)
 	d.diffs.BuiltIn = d.builtInListener
+	d.applies = apply.New(m, d.diffs)
+	d.applies.StartUp, d.applies.FlowRuns = d.startup.texts.read, d.flows.Runs
+	if d.ha != nil {
+		d.applies.ActiveSince = d.clk.Now()
+	}
 	return m, err
 }
 

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
@@ -39,8 +38,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.SecurityFindings, o.Users = d.security.checkSecurity, d.security.storedUsers()
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
-	o.Apply = apply.New(d.qm, d.diffs)
-	o.Apply.StartUp, o.Apply.FlowRuns = d.startup.texts.read, d.flows.Runs
+	o.Apply = d.applies
 	o.Examiner, o.Manual, o.Support = d.examiner(), d.opt.Manual, d.runningSupport()
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
 	o.Changes, o.Trace = d.changes, &d.traces

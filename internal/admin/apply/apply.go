@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/export"
@@ -57,6 +58,8 @@ type Service struct {
 	StartUp func() ([]diff.Script, error)
 	// FlowRuns reports whether a flow is running.
 	FlowRuns func(name string) bool
+	// ActiveSince is when this instance of a replicated queue manager became active. Otherwise it is zero.
+	ActiveSince time.Time
 
 	manager *qmgr.Manager
 	diffs   *diff.Service

@@ -40,7 +40,7 @@ func (p *planner) newAuthority() *authority {
 	changes := map[string]*change{}
 	for _, c := range p.changes {
 		exists := c.Class != objdef.ClassAuthrec && p.scratch.Defined(c.Key)
-		a.created[c.Key], a.doomed[c.Key] = c.live == nil && !exists, c.target == nil && exists
+		a.created[c.Key], a.doomed[c.Key] = c.live == nil && !exists, c.target == nil && exists && !p.failed[c]
 		if c.Class == objdef.ClassAuthrec {
 			changes[c.Name], a.pending = c, append(a.pending, c)
 		}
@@ -191,7 +191,7 @@ func (a *authority) narrowed(c *change) *objdef.Def {
 	r, common := c.record(), ^auth.Auth(0)
 	with := func(auths auth.Auth) *objdef.Def {
 		d := cmp.Or(c.target, c.live).Clone()
-		d.Set("AUTHLIST", cmp.Or(strings.ReplaceAll(auths.String(), " ", attr.ListSep), "NONE"))
+		d.Set("AUTHLIST", authorityList(auths))
 		return d
 	}
 	names := a.namesUnder(r)
@@ -202,4 +202,8 @@ func (a *authority) narrowed(c *change) *objdef.Def {
 		}
 	}
 	return with(common)
+}
+
+func authorityList(auths auth.Auth) string {
+	return cmp.Or(strings.ReplaceAll(auths.String(), " ", attr.ListSep), "NONE")
 }

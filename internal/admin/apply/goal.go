@@ -19,6 +19,8 @@ type goal struct {
 	changes    []*change
 	flows      map[qmgr.Key]*objdef.Def // every flow, node and wire afterwards
 	operations []diff.Operation
+	// sparesQueues leaves a queue or subscription that cannot be deleted without a loss, instead of refusing the plan.
+	sparesQueues bool
 }
 
 type objectKey struct {

@@ -265,12 +265,16 @@ func (p *planner) try(s *step) *step {
 	for _, t := range outcome.Changes {
 		discarded += t.Messages
 	}
+	refusals, class := &p.failures, objdef.ClassOf(s.command.Kind)
+	if p.sparesQueues && s.command.Verb == "DELETE" && (class == objdef.ClassQueue || class == objdef.ClassSub) {
+		refusals = &p.notRun
+	}
 	switch {
 	case outcome.Reply.Failed():
-		p.failures = append(p.failures, s.note(diff.Problems(outcome.Reply)...))
+		*refusals = append(*refusals, s.note(diff.Problems(outcome.Reply)...))
 		return nil
 	case discarded > 0:
-		p.failures = append(p.failures, s.note(fmt.Sprintf("it would discard messages (%d); get or move them first", discarded)))
+		*refusals = append(*refusals, s.note(fmt.Sprintf("it would discard messages (%d); get or move them first", discarded)))
 		return nil
 	case len(outcome.Doubts) > 0 && !outcome.Action:
 		p.warnings = append(p.warnings, s.note(outcome.Doubts...))

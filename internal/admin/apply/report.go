@@ -17,6 +17,9 @@ type Report struct {
 	Warnings     []diff.Note   `json:"warnings"`
 	NotRun       []diff.Note   `json:"notRun"` // commands of the files that define nothing
 	Left         []diff.Change `json:"left"`   // differences that the plan leaves
+
+	NotRestored []string `json:"notRestored,omitempty"` // by an undo
+	Undo        string   `json:"undo,omitempty"`        // the shell command that reverses a run; the caller sets it
 }
 
 // Step is one command of a plan.
@@ -71,7 +74,14 @@ func (r *Report) remarks(failureTitle string) []string {
 			lines = append(lines, "  "+line)
 		}
 	}
-	return append(lines, diff.Section(failureTitle, r.Failures)...)
+	for _, text := range r.NotRestored {
+		lines = append(lines, "Cannot restore "+text)
+	}
+	lines = append(lines, diff.Section(failureTitle, r.Failures)...)
+	for i, line := range lines {
+		lines[i] = strings.Replace(line, "  "+diff.Place{}.String()+": ", "  ", 1)
+	}
+	return lines
 }
 
 // Script returns the plan as MQSC, with everything else in comments. If a command would fail, the plan is in comments too.
@@ -115,6 +125,9 @@ func (r *Report) Text() string {
 		lines = append(r.remarks(""), "Nothing to change.")
 	default:
 		lines = append(append(lines, r.remarks("")...), fmt.Sprintf("Applied. Commands run: %d.", done))
+	}
+	if r.Undo != "" {
+		lines = append(lines, "To undo it: "+r.Undo)
 	}
 	for i, line := range lines {
 		lines[i] = textfile.Escape(line) + "\n"

@@ -87,6 +87,18 @@ func (s *Service) Compare(ctx context.Context, id auth.Identity, scripts []Scrip
 	return c, ctx.Err()
 }
 
+// EachLive visits the live definitions, and those of the group, as far as id may know them.
+func (s *Service) EachLive(id auth.Identity, visit func(k qmgr.Key, group bool, d *objdef.Def)) error {
+	live, err := s.liveDefinitions()
+	for k, d := range live {
+		if !id.Admin {
+			d = executor.Redact(d)
+		}
+		visit(k.Key, k.group, d)
+	}
+	return err
+}
+
 // Describe returns the difference between two definitions of an object, as a report shows it. Either may be nil.
 func (c *Comparison) Describe(o *Object, before, after *objdef.Def) []Change {
 	if before == after {

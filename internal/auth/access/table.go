@@ -100,7 +100,7 @@ var Routes = []Row{
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	local(row(Shown, auth.Connect|auth.Display, "GET /qmgrd/export|/qmgrd/changes", "POST /qmgrd/consequences")),
-	local(row(Every, auth.Connect|auth.Display, "GET /qmgrd/explain", "POST /qmgrd/diff|/qmgrd/drift|/qmgrd/apply")),
+	local(row(Every, auth.Connect|auth.Display, "GET /qmgrd/explain", "POST /qmgrd/diff|/qmgrd/drift|/qmgrd/apply|/qmgrd/undo")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/log/entries",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
 		"POST /qmgrd/support",

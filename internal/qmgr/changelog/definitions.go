@@ -21,6 +21,7 @@ func OfDefinition(old, next *objdef.Def) (Entry, bool) {
 		old = nil
 	}
 	e := Entry{Action: actionOf(old != nil, next != nil), Type: string(d.Kind), Name: NameOf(d), Attributes: Differences(old, next)}
+	e.Group = d.Get("QSGDISP") == "GROUP"
 	switch first, _, isRecord := strings.Cut(d.Name, objdef.KeySep); {
 	case d.Kind == "AUTHREC":
 		e.Object = d.Get("PROFILE")
@@ -72,6 +73,9 @@ func Differences(before, after *objdef.Def) []Attribute {
 		entry := Attribute{Name: a.Name}
 		if before != nil {
 			entry.Old = shown(a, was)
+			if a.IsList() && strings.Contains(was, ",") {
+				entry.OldList = was
+			}
 		}
 		if after != nil {
 			entry.New = shown(a, is)

@@ -65,6 +65,7 @@ type Entry struct {
 	Type       string      `json:"type"`
 	Name       string      `json:"name"`
 	Object     string      `json:"object,omitempty"` // the profile of a record, or the flow of a node or wire
+	Group      bool        `json:"group,omitempty"`  // of the QSGDISP(GROUP) definition
 	Attributes []Attribute `json:"attributes,omitempty"`
 	Messages   int         `json:"messagesDiscarded,omitempty"`
 }
@@ -74,6 +75,8 @@ type Attribute struct {
 	Name string `json:"name"`
 	Old  string `json:"old"`
 	New  string `json:"new"`
+	// OldList is Old with attr.ListSep between its items, if one of them has a comma.
+	OldList string `json:"oldList,omitempty"`
 }
 
 // Title names an object much as MQSC does: CHANNEL(A) SDR.

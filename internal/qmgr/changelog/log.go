@@ -30,11 +30,12 @@ func fileNames(dir string) (names []string) {
 
 // Log appends entries. It is safe for concurrent use, and a nil Log records nothing.
 type Log struct {
-	dir    string
-	file   *obs.Rotating
-	now    func() time.Time
-	report func(error)
-	lost   atomic.Int64 // entries since the last successful write
+	dir      string
+	file     *obs.Rotating
+	now      func() time.Time
+	report   func(error)
+	lost     atomic.Int64 // entries since the last successful write
+	lastLoss atomic.Pointer[time.Time]
 }
 
 // New returns the log in a directory. report is told when writes begin to fail, and how many entries were lost when they work again.
@@ -59,6 +60,7 @@ func (l *Log) Record(by Actor, entries ...Entry) {
 		lines = append(append(lines, encode(&e)...), '\n')
 	}
 	if _, err := l.file.Write(lines); err != nil {
+		l.lastLoss.Store(new(l.now()))
 		if n := int64(len(entries)); l.lost.Add(n) == n {
 			l.report(fmt.Errorf("the change log cannot be written, so changes are not recorded: %w", err))
 		}

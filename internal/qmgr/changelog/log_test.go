@@ -65,7 +65,7 @@ func FuzzTextStaysText(f *testing.F) {
 	f.Add("a\n{\"v\":1}\x1b[2J\u009b\u202e<é>\\", []byte(`{"v":1,"na`))
 	f.Fuzz(func(t *testing.T, text string, damage []byte) {
 		text = strings.ToValidUTF8(text, "?")
-		e := Entry{Actor: Actor{User: text, Application: text}, Name: text, Attributes: []Attribute{{"DESCR", text, text}}}
+		e := Entry{Actor: Actor{User: text, Application: text}, Name: text, Attributes: []Attribute{{Name: "DESCR", Old: text, New: text}}}
 		line := encode(&e)
 		if strings.ContainsFunc(string(line)+strings.Replace(e.Text(), "\n", "", 2), func(r rune) bool { return !unicode.IsGraphic(r) }) {
 			t.Errorf("%q, %q", line, e.Text())

@@ -23,12 +23,13 @@ const MaxEntries = 100_000
 
 // Query selects the newest entries.
 type Query struct {
-	Object string // a name or a record's profile, which may end in an asterisk; blank selects all
-	Origin string // blank selects all
-	Type   string // blank selects all
-	Since  time.Time
-	Limit  int
-	Sees   func(kind attr.Kind, name string) bool // nil selects all
+	Object      string // a name or a record's profile, which may end in an asterisk; blank selects all
+	Origin      string // blank selects all
+	Application string // blank selects all
+	Type        string // blank selects all
+	Since       time.Time
+	Limit       int
+	Sees        func(kind attr.Kind, name string) bool // nil selects all
 }
 
 // Page is the result of a query.
@@ -36,6 +37,11 @@ type Page struct {
 	Entries []Entry `json:"entries"` // oldest first
 	More    bool    `json:"more"`    // there are older ones
 	Damaged int     `json:"damaged"` // lines that could not be read
+
+	oldest      time.Time // of all entries that were read
+	lastDamage  time.Time // no line that could not be read is later
+	endsDamaged bool      // the file that was read last
+	rotated     bool      // older files may have been removed
 }
 
 // Read queries the log's own files.
@@ -65,7 +71,11 @@ func Read(dir string, q Query) (Page, error) {
 		if err := page.prepend(files[i], q); err != nil {
 			return page, fmt.Errorf("%s: %w", files[i].Name(), err)
 		}
+		if info, err := files[i].Stat(); err == nil && page.endsDamaged && info.ModTime().After(page.lastDamage) {
+			page.lastDamage = info.ModTime()
+		}
 	}
+	page.rotated = len(files) == len(fileNames(dir))
 	return page, nil
 }
 
@@ -74,6 +84,7 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 	var found []Entry
 	nameStart := bytes.TrimSuffix(encode(strings.TrimSuffix(q.Object, "*")), []byte(`"`))
 	originStart := bytes.TrimSuffix(encode(q.Origin), []byte(`"`))
+	damagedBefore := p.Damaged
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, FileSize)
 	for lines.Scan() {
@@ -90,6 +101,16 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 			p.Damaged++
 			continue
 		}
+		if p.oldest.IsZero() || e.Time.Before(p.oldest) {
+			p.oldest = e.Time
+		}
+		if p.Damaged > damagedBefore && e.Time.After(p.lastDamage) {
+			p.lastDamage = e.Time
+		}
+		damagedBefore = p.Damaged
+		if q.Application != "" && e.Application != q.Application {
+			continue
+		}
 		if e.Time.Before(q.Since) || q.Origin != "" && e.Origin != q.Origin || q.Object != "" && !objdef.Generic(q.Object, cmp.Or(e.Object, e.Name)) {
 			continue
 		}
@@ -101,6 +122,7 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 			found, p.More = found[1:], true
 		}
 	}
+	p.endsDamaged = p.Damaged > damagedBefore
 	p.Entries = slices.Insert(p.Entries, 0, found...)
 	return lines.Err()
 }

@@ -23,10 +23,10 @@ func OfUsers(before, after []auth.User) (entries []Entry) {
 		old, next := pairs[name][0], pairs[name][1]
 		e := Entry{Action: actionOf(old.Name != "", next.Name != ""), Type: "USER", Name: name}
 		if !slices.Equal(old.Groups, next.Groups) {
-			e.Attributes = append(e.Attributes, Attribute{"GROUPS", strings.Join(old.Groups, ","), strings.Join(next.Groups, ",")})
+			e.Attributes = append(e.Attributes, Attribute{Name: "GROUPS", Old: strings.Join(old.Groups, ","), New: strings.Join(next.Groups, ",")})
 		}
 		if e.Action == Alter && !old.SameHash(next) {
-			e.Attributes = append(e.Attributes, Attribute{"PASSWORD", mqsc.HiddenMask, mqsc.HiddenMask})
+			e.Attributes = append(e.Attributes, Attribute{Name: "PASSWORD", Old: mqsc.HiddenMask, New: mqsc.HiddenMask})
 		}
 		if e.Action != Alter || len(e.Attributes) > 0 {
 			entries = append(entries, e)

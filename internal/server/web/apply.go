@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
@@ -46,6 +47,23 @@ func (s *Server) postApply(w http.ResponseWriter, r *http.Request) error {
 	}
 	if !report.Failed() {
 		finished()
+	}
+	exchange.WriteJSON(w, http.StatusOK, report)
+	return nil
+}
+
+// postUndo serves qmgrd changes --undo.
+func (s *Server) postUndo(w http.ResponseWriter, r *http.Request) error {
+	if s.opt.Apply == nil {
+		return exchange.Refuse("MQWB9104E", "this server cannot plan an undo")
+	}
+	var request apply.UndoRequest
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, exchange.MaxJSON)).Decode(&request); err != nil {
+		return exchange.Refuse("MQWB9103E", "the body must be a JSON object with since or apply: %v", err)
+	}
+	report, err := s.opt.Apply.Undo(r.Context(), exchange.IdentityOf(r), request)
+	if err != nil {
+		return exchange.Refuse("MQWB9103E", "%v", err)
 	}
 	exchange.WriteJSON(w, http.StatusOK, report)
 	return nil

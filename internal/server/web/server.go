@@ -259,6 +259,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET "+api.ExportPath, s.getExport)
 	handle("POST "+api.DiffPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST "+api.ApplyPath, exchange.RequireCSRFHeader(s.postApply))
+	handle("POST "+api.UndoPath, exchange.RequireCSRFHeader(s.postUndo))
 	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST /qmgrd/consequences", exchange.RequireCSRFHeader(s.postConsequences))
 	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))

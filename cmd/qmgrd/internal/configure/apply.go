@@ -17,6 +17,7 @@ import (
 type applyFlags struct {
 	dryRun, prune, json bool
 	files               templates
+	dataFlag            string // for the command that undoes the apply
 }
 
 // ApplyCommand returns qmgrd apply.
@@ -35,6 +36,9 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 			}
 			if err := f.files.read(e, args[1:]); err != nil {
 				return err
+			}
+			if c.Flags().Changed("data") {
+				f.dataFlag = " --data " + cli.ShellQuote(dir)
 			}
 			return f.run(e, dir, args[0])
 		}}
@@ -58,19 +62,22 @@ func (f *applyFlags) run(e *cli.Env, dir, qm string) error {
 	if f.dryRun {
 		request.Mode = apply.DryRun
 	}
-	return f.send(e, cl, request)
+	return f.send(e, cl, qm, request)
 }
 
 const applyIDLength = 10
 
 // send makes one request, and prints its report.
-func (f *applyFlags) send(e *cli.Env, cl *api.Client, request apply.Request) error {
+func (f *applyFlags) send(e *cli.Env, cl *api.Client, qm string, request apply.Request) error {
 	report, err := cl.Apply(e.Ctx, request)
 	if err != nil {
 		if request.Mode == apply.Run && cli.Interrupted(err) {
 			err = fmt.Errorf("%w; a part of the plan may have run, as qmgrd changes shows; apply again to finish it", err)
 		}
 		return cli.WithCode(cli.ExitNothing, err)
+	}
+	if report.Done() > 0 {
+		report.Undo = fmt.Sprintf("qmgrd changes %s --undo --apply %s | runmqsc %[1]s", qm+f.dataFlag, request.ID)
 	}
 	switch {
 	case f.json:

@@ -7,10 +7,12 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
@@ -18,11 +20,11 @@ import (
 
 // ChangesCommand returns qmgrd changes.
 func ChangesCommand(e *cli.Env) *cobra.Command {
-	var since string
-	var asJSON bool
+	var since, applyID string
+	var asJSON, undo bool
 	var q changelog.Query
 	c := &cobra.Command{Use: "changes QM [OBJECT]", Short: "show who changed definitions or discarded messages",
-		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json"),
+		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json", "qmgrd changes QM1 --since 1h --undo"),
 		Long: "Show the change log, oldest entry first. The queue manager need not be running.\n" +
 			"OBJECT is the name of an object or user, or the profile of a record. It may end in *.",
 		Args: cobra.RangeArgs(1, 2),
@@ -38,6 +40,12 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 			if q.Since, err = cli.ParseTime("since", since); err != nil {
 				return err
 			}
+			switch {
+			case undo:
+				return printUndo(e, dir, args[0], apply.UndoRequest{Since: q.Since, Apply: applyID, Object: q.Object}, asJSON)
+			case applyID != "":
+				return errors.New("--apply needs --undo")
+			}
 			page, err := readChanges(e, dir, args[0], q)
 			if err != nil {
 				return err
@@ -47,7 +55,36 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 	c.Flags().StringVar(&since, "since", "", "only changes since this `time`: "+cli.TimeForms)
 	c.Flags().IntVar(&q.Limit, "limit", 1000, "show the newest `N` changes")
 	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each change")
+	c.Flags().BoolVar(&undo, "undo", false, "print the MQSC that reverses the changes; the queue manager must be running")
+	c.Flags().StringVar(&applyID, "apply", "", "with --undo, only the changes of the apply that has printed this `id`")
+	c.MarkFlagsMutuallyExclusive("undo", "limit")
 	return c
+}
+
+func printUndo(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJSON bool) error {
+	if request.Since.IsZero() && request.Apply == "" {
+		return errors.New("--undo needs --since or --apply")
+	}
+	cl, err := cli.Reach(dataDir, qm)
+	if err != nil {
+		return err
+	}
+	report, err := cl.Undo(e.Ctx, request)
+	switch {
+	case err != nil:
+		return cli.WithCode(cli.ExitNothing, err)
+	case asJSON:
+		err = e.PrintJSON(report, "")
+	default:
+		err = e.PrintScript(strings.NewReader(report.Script()))
+	}
+	if err == nil && report.Failed() {
+		return cli.WithCode(cli.ExitRefused, errors.New("a command of the undo would fail, so all are comments"))
+	}
+	if left := len(report.NotRestored) + len(report.NotRun); left > 0 {
+		fmt.Fprintf(e.Stderr, "warning: the undo is incomplete; the output names %s\n", cli.Counted(left, "item"))
+	}
+	return err
 }
 
 // readChanges reads the files. An administrator who may not open them, or is on another machine, asks the queue manager.

@@ -38,6 +38,12 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	return report, orOlderRelease(err, unknownPath)
 }
 
+// Undo plans the commands that reverse recorded changes.
+func (c *Client) Undo(ctx context.Context, request apply.UndoRequest) (*apply.Report, error) {
+	report, err := inquire[*apply.Report](ctx, c, UndoPath, request)
+	return report, orOlderRelease(err, unknownPath)
+}
+
 // Deploy replaces message flows.
 func (c *Client) Deploy(ctx context.Context, request deploy.Request) (*deploy.Report, error) {
 	return postJSON[*deploy.Report](ctx, c, DeployPath, request)

@@ -12,6 +12,7 @@ const (
 	CommandServerPath = "/qmgrd/cmdserv"
 	DeadLettersPath   = "/qmgrd/deadletters"
 	ApplyPath         = "/qmgrd/apply"
+	UndoPath          = "/qmgrd/undo"
 	DeployPath        = "/qmgrd/deploy"
 	DiffPath          = "/qmgrd/diff"
 	DriftPath         = "/qmgrd/drift"
