@@ -73,7 +73,7 @@ Options:
 
 The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
 @NAME selects a context, which reaches a queue manager on another machine with all the
-shell's features; see qmgrd context --help.
+shell's features; see qmgrd context --help. @a,@b or '@store*' runs a script on several.
 Not supported: -n and -x.
 
 Examples:

@@ -39,6 +39,9 @@ func (s *session) closeFiles() {
 }
 
 func (s *session) inputs() (inputs []input) {
+	if s.given != nil {
+		return s.given
+	}
 	if s.f.readsInput() {
 		return []input{{text: s.in}}
 	}

@@ -50,6 +50,7 @@ type session struct {
 	openTT func(context.Context, *session) (lineReader, bool) // nil: never a terminal
 
 	files []*os.File // of -f; standard input then has only the password
+	given []input    // in place of all other input, if the session is one of several
 
 	lastDisplay string // the command that \watch repeats
 	lastInput   string // what \e opens
@@ -87,6 +88,13 @@ func (s *session) run(ctx context.Context) int {
 	if err := cmp.Or(s.openFiles(), s.f.vars.Load()); err != nil {
 		return s.refuse(err.Error())
 	}
+	if contexts.SelectsSeveral(s.f.qmgr) {
+		return s.runOnSeveral(ctx)
+	}
+	return s.runOnOne(ctx)
+}
+
+func (s *session) runOnOne(ctx context.Context) int {
 	if s.f.verify {
 		return s.verify(ctx)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -14,6 +15,10 @@ func (s *session) withVariables(script io.Reader) io.Reader {
 	var own variables.Values
 	if d, ok := s.door.(*door); ok {
 		own = d.vars
+	} else if s.f.verify && contexts.Selects(s.f.qmgr) {
+		if c, err := contexts.Load(s.f.qmgr); err == nil { // -v accepts any name
+			own = c.Vars
+		}
 	}
 	return mqsc.Substitute(script, s.f.vars.With(own))
 }

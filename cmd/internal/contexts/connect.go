@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Client returns a client that has no password yet.
@@ -33,6 +34,9 @@ func (c *Context) LogIn(ctx context.Context, client *adminsock.Client) (err erro
 	return err
 }
 
+// prompting lets several contexts ask one after another.
+var prompting invariants.Turn
+
 // Password reads the password file, or asks at the controlling terminal. It leaves standard input to the command.
 func (c *Context) Password() (string, error) {
 	if c.PasswordFile != "" {
@@ -45,6 +49,8 @@ func (c *Context) Password() (string, error) {
 		}
 		return secret, nil
 	}
+	prompting.Lock()
+	defer prompting.Unlock()
 	terminal, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {
 		return "", fmt.Errorf("context %s has no --password-file, and there is no terminal to ask for the password of %s", c.Name, c.User)

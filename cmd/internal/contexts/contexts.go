@@ -58,6 +58,9 @@ func directory() (string, error) {
 
 // fileOf returns the file of a context. Here and below, a name may have its @.
 func fileOf(name string) (string, error) {
+	if SelectsSeveral(name) {
+		return "", errors.New("only runmqsc and qmgrd status, diff, apply and log take several contexts")
+	}
 	name = strings.TrimPrefix(name, "@")
 	if !validName.MatchString(name) {
 		return "", fmt.Errorf("context name %.60q: use up to 48 letters, digits, dots, hyphens and underscores, "+

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/many"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -24,7 +26,7 @@ type applyFlags struct {
 func ApplyCommand(e *cli.Env) *cobra.Command {
 	var f applyFlags
 	c := &cobra.Command{Use: "apply QM FILE...", Short: "make a queue manager match its MQSC scripts",
-		Example: cli.Examples("qmgrd apply QM1 qm1.mqsc --dry-run", "qmgrd apply QM1 qm1.mqsc --prune"),
+		Example: cli.Examples("qmgrd apply QM1 qm1.mqsc --dry-run", "qmgrd apply '@store*' store.mqsc --prune"),
 		Long: "Compare a running queue manager with its scripts, check the commands that make it match them, and run these.\n" +
 			"It discards no message. A FILE of - is standard input.\n" +
 			"Exit codes: 0 applied or nothing to change, 2 --dry-run has found changes, 10 a command fails, 20 it could not run.",
@@ -50,39 +52,67 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 }
 
 func (f *applyFlags) run(e *cli.Env, dir, qm string) error {
-	scripts, err := f.files.scriptsFor(e, qm)
-	if err != nil {
-		return err
+	if contexts.SelectsSeveral(qm) && !f.dryRun {
+		return f.runOnSeveral(e, dir, qm)
 	}
-	cl, err := cli.Reach(dir, qm)
-	if err != nil {
-		return err
-	}
-	request := apply.Request{Scripts: scripts, Mode: apply.Run, Prune: f.prune, ID: rand.Text()[:applyIDLength]}
-	if f.dryRun {
-		request.Mode = apply.DryRun
-	}
-	return f.send(e, cl, qm, request)
+	return e.Each(qm, many.Output{JSON: f.json}, func(e *cli.Env, qm string) error {
+		target, err := f.reach(e, dir, qm)
+		if err != nil {
+			return err
+		}
+		return f.finish(e, target)
+	})
+}
+
+// applyTarget is a queue manager with its request.
+type applyTarget struct {
+	client  *api.Client
+	request apply.Request
+	undo    string // the command
 }
 
 const applyIDLength = 10
 
-// send makes one request, and prints its report.
-func (f *applyFlags) send(e *cli.Env, cl *api.Client, qm string, request apply.Request) error {
-	report, err := cl.Apply(e.Ctx, request)
+func (f *applyFlags) reach(e *cli.Env, dir, qm string) (*applyTarget, error) {
+	scripts, err := f.files.scriptsFor(e, qm)
 	if err != nil {
-		if request.Mode == apply.Run && cli.Interrupted(err) {
-			err = fmt.Errorf("%w; a part of the plan may have run, as qmgrd changes shows; apply again to finish it", err)
-		}
-		return cli.WithCode(cli.ExitNothing, err)
+		return nil, err
 	}
-	if report.Done() > 0 {
-		report.Undo = fmt.Sprintf("qmgrd changes %s --undo --apply %s | runmqsc %[1]s", qm+f.dataFlag, request.ID)
+	cl, err := cli.Reach(dir, qm)
+	request := apply.Request{Scripts: scripts, Prune: f.prune, ID: rand.Text()[:applyIDLength]}
+	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s | runmqsc %[1]s", qm+f.dataFlag, request.ID)}, err
+}
+
+func (t *applyTarget) send(e *cli.Env, mode apply.Mode) (*apply.Report, error) {
+	t.request.Mode = mode
+	report, err := t.client.Apply(e.Ctx, t.request)
+	switch {
+	case mode == apply.Run && cli.Interrupted(err):
+		err = fmt.Errorf("%w; a part of the plan may have run; apply again to finish it, or undo it with: %s", err, t.undo)
+	case err == nil && report.Done() > 0:
+		report.Undo = t.undo
 	}
+	return report, cli.WithCode(cli.ExitNothing, err)
+}
+
+// finish makes the dry run or the run, and prints its report.
+func (f *applyFlags) finish(e *cli.Env, t *applyTarget) error {
+	mode := apply.Run
+	if f.dryRun {
+		mode = apply.DryRun
+	}
+	report, err := t.send(e, mode)
+	if err != nil {
+		return err
+	}
+	return f.print(e, report)
+}
+
+func (f *applyFlags) print(e *cli.Env, report *apply.Report) (err error) {
 	switch {
 	case f.json:
 		err = e.PrintJSON(report, "")
-	case request.Mode == apply.DryRun:
+	case f.dryRun:
 		err = e.PrintScript(strings.NewReader(report.Script()))
 	default:
 		_, err = io.WriteString(e.Stdout, report.Text())

@@ -1,8 +1,11 @@
 package configure
 
 import (
+	"cmp"
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/many"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 )
@@ -11,6 +14,13 @@ import (
 func DiffCommand(e *cli.Env) *cobra.Command {
 	var asJSON, drift bool
 	var files templates
+	indent := "  "
+	show := func(e *cli.Env, report *diff.Report) error {
+		if asJSON {
+			return e.PrintJSON(report, indent)
+		}
+		return report.WriteText(e.Stdout)
+	}
 	c := &cobra.Command{Use: "diff QM FILE...", Short: "show what MQSC scripts would change, without running them",
 		Example: cli.Examples("qmgrd diff QM1 change.mqsc", "qmgrd diff QM1 qm1.mqsc --drift"),
 		Long: "Show the objects and records that MQSC scripts would create, change or delete, and the commands that would fail.\n" +
@@ -25,19 +35,16 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 			if err := files.read(e, args[1:]); err != nil {
 				return err
 			}
-			report, err := predict(e, dir, args[0], drift, &files)
-			if err != nil {
-				return cli.WithCode(cli.ExitNothing, err)
+			if contexts.SelectsSeveral(args[0]) {
+				indent = ""
 			}
-			if asJSON {
-				err = e.PrintJSON(report, "  ")
-			} else {
-				err = report.WriteText(e.Stdout)
-			}
-			if code := report.ExitCode(); err == nil && code != cli.ExitDone {
-				return &cli.ExitError{Code: code}
-			}
-			return err
+			return e.Each(args[0], many.Output{JSON: asJSON}, func(e *cli.Env, qm string) error {
+				report, err := predict(e, dir, qm, drift, &files)
+				if err != nil {
+					return cli.WithCode(cli.ExitNothing, err)
+				}
+				return cmp.Or(show(e, report), cli.Exit(report.ExitCode()))
+			})
 		}}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the report as JSON")
 	c.Flags().BoolVar(&drift, "drift", false, "compare with a new queue manager that has run the files; this also finds what they do not mention")

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/many"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
@@ -38,6 +39,9 @@ func StatusCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if contexts.SelectsSeveral(cmp.Or(args...)) {
+				return printSeveralStatuses(e, args[0], asJSON)
+			}
 			find := statuses
 			if contexts.Selects(cmp.Or(args...)) {
 				find = remoteStatus
@@ -59,6 +63,21 @@ func StatusCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON, including the process ID, socket and addresses")
 	return c
+}
+
+// printSeveralStatuses prints a line, or a JSON object, for each context.
+func printSeveralStatuses(e *cli.Env, list string, asJSON bool) error {
+	return e.Each(list, many.Output{JSON: asJSON}, func(e *cli.Env, qm string) error {
+		one, err := remoteStatus(e, "", []string{qm})
+		switch {
+		case err != nil:
+			return err
+		case asJSON:
+			return e.PrintJSON(one[0], "")
+		}
+		printStatuses(e, one)
+		return nil
+	})
 }
 
 func statuses(e *cli.Env, dir string, names []string) ([]api.Status, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/many"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -38,21 +39,27 @@ func LogCommand(e *cli.Env) *cobra.Command {
 			if reader.Since, err = cli.ParseTime("since", since); err != nil {
 				return err
 			}
-			out := bufio.NewWriter(e.Stdout)
-			reader.Flush, reader.Visit = out.Flush, func(entry obs.ErrorLogEntry) error {
-				if asJSON {
-					return cli.WriteJSON(out, entry, "")
-				}
-				at, _ := time.Parse(time.RFC3339, entry.Time) // the reader has checked it
-				_, err := fmt.Fprintln(out, at.Local().Format(time.DateTime+".000"), textfile.Escape(entry.ID+": "+entry.Text))
-				return err
-			}
-			return readLog(e, dir, args[0], &reader)
+			return e.Each(args[0], many.Output{JSON: asJSON, Endless: reader.Follow}, func(e *cli.Env, qm string) error {
+				return printLog(e, dir, qm, reader, asJSON)
+			})
 		}}
 	c.Flags().StringVar(&since, "since", "", "only entries since this `time`: "+cli.TimeForms)
 	c.Flags().BoolVarP(&reader.Follow, "follow", "f", false, "wait for further entries, until interrupted")
 	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each entry, with its inserts and explanation")
 	return c
+}
+
+func printLog(e *cli.Env, dir, qm string, reader obs.ErrorLogReader, asJSON bool) error {
+	out := bufio.NewWriter(e.Stdout)
+	reader.Flush, reader.Visit = out.Flush, func(entry obs.ErrorLogEntry) error {
+		if asJSON {
+			return cli.WriteJSON(out, entry, "")
+		}
+		at, _ := time.Parse(time.RFC3339, entry.Time) // the reader has checked it
+		_, err := fmt.Fprintln(out, at.Local().Format(time.DateTime+".000"), textfile.Escape(entry.ID+": "+entry.Text))
+		return err
+	}
+	return readLog(e, dir, qm, &reader)
 }
 
 // readLog reads the files. An administrator who may not open them, or is on another machine, asks the queue manager.
