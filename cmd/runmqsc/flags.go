@@ -36,13 +36,15 @@ type flags struct {
 	version  bool
 	qmgr     string
 
+	stopOnError bool
+
 	values map[string]string // of the flags that take only one
 }
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file]... [-p prompt] [--json]
                [--table] [--sort attribute] [--filter condition] [--hide-system]
                [--command text] [--var name=value]... [--var-file file]...
-               [--data dir] [queue manager]
+               [--stop-on-error] [--data dir] [queue manager]
 
 runmqsc runs the MQSC commands on standard input. On a terminal it has history and tab
 completion, and "? DEFINE QLOCAL" explains a command. \? lists the shell's own commands.
@@ -62,6 +64,7 @@ Options:
   --command text      run this MQSC instead of standard input; may be repeated
   --var name=value    replace +name+ in names and values; may be repeated
   --var-file file     the same for each line of a file
+  --stop-on-error     run no command after one that fails, and name its file and line
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
   --table     print one row for each object. The next three options imply it
@@ -133,6 +136,8 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 	switch name {
 	case "json":
 		f.json = true
+	case "stop-on-error":
+		f.stopOnError = true
 	case "help":
 		f.help = true
 	case "version":
@@ -240,6 +245,9 @@ func (f *flags) once(flag, val string) error {
 
 // readsInput reports whether the commands come from standard input.
 func (f *flags) readsInput() bool { return len(f.files) == 0 && len(f.commands) == 0 }
+
+// mayBeShell reports whether a terminal gets the interactive shell.
+func (f *flags) mayBeShell() bool { return f.readsInput() && !f.json && !f.stopOnError }
 
 // check refuses flags that do not go together. With -v, -w and -x are ignored.
 func (f *flags) check() error {

@@ -55,7 +55,10 @@ func (s *session) inputs() (inputs []input) {
 }
 
 // runInputs runs the inputs in order, and writes one summary. Each is a script of its own, so END and a continuation stop with their file.
-func (s *session) runInputs(ctx context.Context, run func(input, mqsc.RunOptions) (mqsc.Result, error)) (total mqsc.Result, err error) {
+func (s *session) runInputs(ctx context.Context, run runInput) (total mqsc.Result, err error) {
+	if s.f.stopOnError {
+		run = s.untilFailure(run)
+	}
 	for _, in := range s.inputs() {
 		in.text = ctxio.NewReader(ctx, in.text)
 		res, err := run(in, mqsc.RunOptions{Echo: !s.f.noEcho, JSON: s.f.json, PlainIDs: plainIDs(), FirstNumber: total.Commands + 1})
@@ -63,6 +66,9 @@ func (s *session) runInputs(ctx context.Context, run func(input, mqsc.RunOptions
 			return total, err
 		}
 		total = total.Add(res)
+		if s.f.stopOnError && total.ExitCode() != 0 {
+			break
+		}
 	}
 	if s.f.json {
 		return total, nil

@@ -106,7 +106,7 @@ func (s *session) runOnOne(ctx context.Context) int {
 		return s.refuse(err.Error())
 	}
 	var tt lineReader
-	if s.openTT != nil && s.f.readsInput() && !s.f.json {
+	if s.openTT != nil && s.f.mayBeShell() {
 		tt, _ = s.openTT(ctx, s)
 	}
 	if tt != nil {
@@ -269,7 +269,7 @@ func (s *session) verify(ctx context.Context) int {
 		second = "Starting MQSC for queue manager " + s.f.qmgr + "."
 	}
 	s.start(second)
-	if s.openTT != nil && s.f.readsInput() && !s.f.json {
+	if s.openTT != nil && s.f.mayBeShell() {
 		s.door, s.qmgr = verifier{s.f.qmgr}, s.f.qmgr
 		if tt, ok := s.openTT(ctx, s); ok {
 			defer tt.Close()

@@ -58,6 +58,7 @@ type Options struct {
 	// daemon.Temporary describes.
 	Standalone bool
 	Dev        bool // adds the developer objects; needs Standalone
+	Bare       bool // has only the default objects, so it admits no client; excludes Standalone
 	Log        io.Writer
 	LogLevel   zerolog.Level
 	Manual     *manual.Manual // as daemon.Options.Manual
@@ -144,6 +145,9 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	s.Address, s.Host, s.Port = client.String(), client.IP.String(), client.Port
 	s.ConnName = fmt.Sprintf("%s(%d)", s.Host, s.Port)
 	temporary := daemon.Temporary{Confined: o.Standalone, Setup: clientSetup, Restart: s.restartInBackground}
+	if o.Bare {
+		temporary.Setup, temporary.Confined = "", true
+	}
 	s.options = daemon.Options{Name: s.QueueManager, DataDir: s.Data, Listen: s.Address, Scripts: o.Scripts, Lenient: o.Lenient,
 		Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
 			if o.Exit != nil {

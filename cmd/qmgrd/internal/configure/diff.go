@@ -12,7 +12,7 @@ import (
 
 // DiffCommand returns qmgrd diff.
 func DiffCommand(e *cli.Env) *cobra.Command {
-	var asJSON, drift bool
+	var asJSON, drift, onNew bool
 	var files templates
 	indent := "  "
 	show := func(e *cli.Env, report *diff.Report) error {
@@ -22,12 +22,17 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 		return report.WriteText(e.Stdout)
 	}
 	c := &cobra.Command{Use: "diff QM FILE...", Short: "show what MQSC scripts would change, without running them",
-		Example: cli.Examples("qmgrd diff QM1 change.mqsc", "qmgrd diff QM1 qm1.mqsc --drift"),
+		Example: cli.Examples("qmgrd diff QM1 change.mqsc", "qmgrd diff QM1 qm1.mqsc --drift", "qmgrd diff --new qm1.mqsc"),
 		Long: "Show the objects and records that MQSC scripts would create, change or delete, and the commands that would fail.\n" +
 			"The queue manager must be running, and is not changed. A FILE of - is standard input.\n" +
 			"Exit codes: 0 no differences, 2 differences, 10 a command would fail, 20 the comparison could not run.",
-		Args: cobra.MinimumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			if onNew {
+				return checkOnNew(e, &files, args, show)
+			}
+			if err := cli.ArgsOf(c.Use)(c, args); err != nil {
+				return err
+			}
 			dir, err := cli.DataDir(c)
 			if err != nil {
 				return err
@@ -48,6 +53,8 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the report as JSON")
 	c.Flags().BoolVar(&drift, "drift", false, "compare with a new queue manager that has run the files; this also finds what they do not mention")
+	c.Flags().BoolVar(&onNew, "new", false, "check the files against a new queue manager, without QM; exit with 0 unless a command would fail")
+	c.MarkFlagsMutuallyExclusive("new", "drift")
 	variableFlags(c, &files.vars)
 	return c
 }
