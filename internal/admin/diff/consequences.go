@@ -107,7 +107,8 @@ func (t *trial) noteConsequences(ctx context.Context) {
 	var authority *authorityChange
 	for _, h := range t.order {
 		d := cmp.Or(h.before, h.after)
-		if d == nil || h.key.group || h.before != nil && h.after != nil && len(differences(h.before, h.after)) == 0 {
+		sameKind := h.before != nil && h.after != nil && h.before.Kind == h.after.Kind
+		if d == nil || h.key.group || sameKind && len(differences(h.before, h.after)) == 0 {
 			continue
 		}
 		var messages []string
