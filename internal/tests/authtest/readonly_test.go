@@ -25,7 +25,8 @@ func exampleOf(t *testing.T, v attr.Verb) string {
 	for _, rest := range []string{"", "CHLTYPE(SVRCONN)", "CHLTYPE(AMQP)", "AUTHTYPE(IDPWOS)", "TRPTYPE(TCP)", "CLRTYPE(RETAINED)", "FLOW(F)",
 		"FLOW(F) NTYPE(MQINPUT)", "FROM(A) TO(B)", "SOURCE('x')", "TOPICSTR(T) DEST(ORDERS)", "OBJTYPE(QMGR) GROUP('monitors')",
 		"OBJTYPE(QMGR) GROUP('monitors') AUTHADD(CHG)", "TYPE(BLOCKUSER) USERLIST(X)", "TYPE(CONFIGEV)", "TYPE(PUBSUB)", "ACTION(FAIL)",
-		"ACTION(COMMIT)", "ACTION(FORCEREMOVE) QMNAME(X)", "ACTION(DISCARD) AGGRNAME(X)", "CLUSTER(C)", "DESCR(X)"} {
+		"ACTION(COMMIT)", "ACTION(FORCEREMOVE) QMNAME(X)", "ACTION(DISCARD) AGGRNAME(X)", "CLUSTER(C)", "DESCR(X)",
+		"TOQLOCAL(OTHER)"} {
 		for _, name := range []string{name, "", "(0000000000000001)"} {
 			text := v.Verb + " " + v.Object + name + " " + rest
 			if v.Verb == "DEFINE" && v.Object == "SUB" && !strings.Contains(rest, "DEST") {
