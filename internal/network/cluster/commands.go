@@ -91,7 +91,8 @@ func (s *Service) suspend(cluster string, force bool) error {
 	// The exchange with a full repository needs the receivers.
 	s.await(s.ctx, queryWait, func(v *view) bool { return v.clusters[cluster].published() })
 	for _, receiver := range halt {
-		if e := s.execute("STOP CHANNEL('" + receiver.Name() + "') MODE(FORCE)"); !hasReason(e, mqi.MQRCCF_CHANNEL_NOT_ACTIVE) {
+		e := s.execute("STOP CHANNEL('" + receiver.Name() + "') MODE(FORCE)")
+		if !hasReason(e, mqi.MQRCCF_CHANNEL_NOT_ACTIVE) && !hasReason(e, mqi.MQRCCF_CHANNEL_NOT_FOUND) { // it may have been deleted meanwhile
 			err = errors.Join(err, e)
 		}
 	}
