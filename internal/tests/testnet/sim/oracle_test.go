@@ -175,11 +175,15 @@ func (w *world) noteRetainedDelivery(n *node, got *mover.Message, certain bool) 
 		return
 	}
 	w.trace("%s: got #%d# from SINK, certain: %t", n, m.id, certain)
+	severalHosts := w.shape.route == "TOPICHOST" && len(w.nodesWhere(func(n *node) bool { return n.topicHost })) > 1
 	w.locked(func() {
+		// An older value can come late through another topic host. The current one must then follow again, marked as retained.
+		last := n.lastDelivered[m.destination.Topic]
+		repeated := severalHosts && last != nil && last.id < m.id && m.received[n] > 0 && bytes.Contains(got.Data, []byte("<Ret "))
 		if got.MD.CorrelID == stateCorrelID {
 			n.lastDelivered[m.destination.Topic] = m
 		}
-		if certain && m.period == w.period {
+		if certain && m.period == w.period && !repeated {
 			m.received[n]++
 		}
 	})

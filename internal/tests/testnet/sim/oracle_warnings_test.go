@@ -45,7 +45,7 @@ func (w *world) explains(warning warning) bool {
 		return w.mayGuessEpoch(warning.node, warning.period, warning.period)
 	}
 	if strings.Contains(warning.text, lateTopic) { // a member that is removed forgets the topic, and really publishes only locally
-		return w.between(0, warning.period, []string{restore}).on(warning.node).exist() &&
+		return w.between(0, warning.period, []string{restore, rehost}).on(warning.node).exist() &&
 			w.between(warning.period, warning.period, []string{removeMember}).on(warning.node).exist()
 	}
 	found := forgottenName.FindStringSubmatch(warning.text)
