@@ -179,7 +179,7 @@ func (w *world) noteRetainedDelivery(n *node, got *mover.Message, certain bool) 
 	w.locked(func() {
 		// An older value can come late through another topic host. The current one must then follow again, marked as retained.
 		last := n.lastDelivered[m.destination.Topic]
-		repeated := severalHosts && last != nil && last.id < m.id && m.received[n] > 0 && bytes.Contains(got.Data, []byte("<Ret "))
+		repeated := severalHosts && last != nil && last.id < m.id && m.received[n] > 0 && bytes.Contains(got.Data, []byte("<Ret>"))
 		if got.MD.CorrelID == stateCorrelID {
 			n.lastDelivered[m.destination.Topic] = m
 		}
