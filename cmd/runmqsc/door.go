@@ -63,6 +63,11 @@ func (d *door) probe(ctx context.Context) error {
 
 // script implements scriptDoor.
 func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.RunOptions, wait time.Duration) (mqsc.Result, error) {
+	if o.StopOnError {
+		if err := d.checkCanStop(ctx); err != nil {
+			return mqsc.Result{}, err
+		}
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	query := o.Query()
@@ -93,6 +98,9 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	res, ok := mqsc.ResultOf(resp.Trailer.Get)
 	if !ok {
 		return res, fmt.Errorf("queue manager %s closed the connection before the script finished", d.qmgr)
+	}
+	if res.StoppedAt > 0 {
+		return res, nil
 	}
 	return res, sent.confirm(ctx, res.Commands)
 }

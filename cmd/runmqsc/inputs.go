@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -54,18 +55,22 @@ func (s *session) inputs() (inputs []input) {
 	return inputs
 }
 
+// runInput sends one script.
+type runInput func(input, mqsc.RunOptions) (mqsc.Result, error)
+
 // runInputs runs the inputs in order, and writes one summary. Each is a script of its own, so END and a continuation stop with their file.
 func (s *session) runInputs(ctx context.Context, run runInput) (total mqsc.Result, err error) {
-	if s.f.stopOnError {
-		run = s.untilFailure(run)
-	}
 	for _, in := range s.inputs() {
 		in.text = ctxio.NewReader(ctx, in.text)
-		res, err := run(in, mqsc.RunOptions{Echo: !s.f.noEcho, JSON: s.f.json, PlainIDs: plainIDs(), FirstNumber: total.Commands + 1})
+		res, err := run(in, mqsc.RunOptions{Echo: !s.f.noEcho, JSON: s.f.json, PlainIDs: plainIDs(), FirstNumber: total.Commands + 1,
+			StopOnError: s.f.stopOnError})
 		if err != nil {
 			return total, err
 		}
 		total = total.Add(res)
+		if res.StoppedAt > 0 {
+			fmt.Fprintf(s.err, "runmqsc: %s:%d: the command failed, so no later command was run\n", cmp.Or(in.file, "input"), res.StoppedAt)
+		}
 		if s.f.stopOnError && total.ExitCode() != 0 {
 			break
 		}

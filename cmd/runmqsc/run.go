@@ -231,7 +231,9 @@ func (s *session) unavailable(err error) int {
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E", Inserts: []string{"Check the address and the listener."}}, plainIDs()))
 	}
 	fmt.Fprintf(s.out, "%s\n\n", no.withoutAdvice(mqsc.MessageLine(m, plainIDs())))
-	mqsc.WriteSummary(s.out, mqsc.Result{})
+	if s.context() == "" { // as IBM's runmqsc does
+		mqsc.WriteSummary(s.out, mqsc.Result{})
+	}
 	if no != nil && no.text != "" {
 		fmt.Fprintf(s.err, "runmqsc: %s\n", no.text)
 	}

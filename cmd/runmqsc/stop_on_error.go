@@ -1,47 +1,32 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
-// runInput sends one script.
-type runInput func(input, mqsc.RunOptions) (mqsc.Result, error)
-
-// untilFailure sends each command as a script of its own, and none after one that fails. That works with every release and route.
-func (s *session) untilFailure(run runInput) runInput {
-	return func(in input, o mqsc.RunOptions) (total mqsc.Result, err error) {
-		name, passages, first := cmp.Or(in.file, "input"), mqsc.NewPassages(in.text), o.FirstNumber
-		for {
-			p, err := passages.Next()
-			switch {
-			case err == io.EOF:
-				return total, nil
-			case err != nil:
-				return total, fmt.Errorf("%s:%d: %w", name, p.Line, err)
-			case len(p.Commands) > 1 && !p.Intact():
-				return total, fmt.Errorf("%s:%d: a command is too long or badly encoded; runmqsc -v explains it", name, p.Line)
-			}
-			for _, command := range p.Commands {
-				text := p.Text
-				if len(p.Commands) > 1 {
-					text = mqsc.OneCommand(command.Text) + "\n"
-				}
-				o.FirstNumber = first + total.Commands
-				res, err := run(input{strings.NewReader(text), in.file}, o)
-				if total = total.Add(res); err != nil || res.Ended {
-					return total, err
-				}
-				if res.ExitCode() != 0 {
-					line, _ := command.Place(0)
-					fmt.Fprintf(s.err, "runmqsc: %s:%d: the command failed, so no later command was run\n", name, line)
-					return total, nil
-				}
-			}
-		}
+// checkCanStop sends an empty script first, because a queue manager that does not know the option would run all commands.
+func (d *door) checkCanStop(ctx context.Context) error {
+	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr),
+		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(strings.NewReader("\n"))})
+	if err != nil {
+		return because(ctx, refusedLogin(err))
 	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return refusal(resp)
+	}
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
+		return because(ctx, err)
+	}
+	if resp.Trailer.Get(mqsc.TrailerStoppedAt) == "" {
+		return fmt.Errorf("queue manager %s does not support --stop-on-error; upgrade it, or connect with -c", d.qmgr)
+	}
+	return nil
 }

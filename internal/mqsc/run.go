@@ -43,6 +43,7 @@ type RunOptions struct {
 	JSON        bool   // a JSON object for each command instead of the report
 	PlainIDs    bool   // message ids without their severity letter: AMQ8006
 	Notes       bool   // write the Note of each reply
+	StopOnError bool   // run no command after one that fails or has a syntax error
 	Each        Watcher
 	Names       NameQuery // with a Key, each reply is written as a NameList
 	// InGroup reports whether the commands go to a member of a queue-sharing group; see SyntaxError.InGroup. Nil means no.
@@ -61,6 +62,7 @@ type Result struct {
 	SyntaxErrors int
 	Failed       int
 	Ended        bool // by END, QUIT or EXIT
+	StoppedAt    int  // the line of the command at which RunOptions.StopOnError has ended the run, or 0
 }
 
 // ExitCode is 0, or 10 when a command was wrong or failed.
@@ -73,7 +75,7 @@ func (r Result) ExitCode() int {
 
 // Add joins the counts of two runs.
 func (r Result) Add(o Result) Result {
-	return Result{r.Commands + o.Commands, r.SyntaxErrors + o.SyntaxErrors, r.Failed + o.Failed, o.Ended}
+	return Result{r.Commands + o.Commands, r.SyntaxErrors + o.SyntaxErrors, r.Failed + o.Failed, o.Ended, o.StoppedAt}
 }
 
 // Run reads a script to its end and writes its report to out. Definitions are pipelined, every other command waits
@@ -84,7 +86,7 @@ func Run(ctx context.Context, in io.Reader, out io.Writer, ex Executor, o RunOpt
 	r := &runner{ctx: ctx, out: &dirtyWriter{w: out}, ex: ex, o: o, next: max(1, o.FirstNumber)}
 	r.w = bufio.NewWriterSize(r.out, 16<<10)
 	rd := NewReader(in, r.sync)
-	for !r.res.Ended {
+	for !r.res.Ended && r.res.StoppedAt == 0 {
 		line, err := rd.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -149,6 +151,10 @@ func (r *runner) line(l *Line) error {
 		if err := r.command(s); err != nil {
 			return err
 		}
+		if r.o.StopOnError && r.res.ExitCode() != 0 {
+			r.res.StoppedAt, _ = s.Place(0)
+			return nil
+		}
 	}
 	return nil
 }
@@ -188,7 +194,7 @@ func (r *runner) command(s *Source) error {
 	if r.o.Verify {
 		return r.verified(s, cmd)
 	}
-	if !pipelined(cmd) {
+	if !pipelined(cmd) || r.o.StopOnError {
 		if err := r.drain(0); err != nil {
 			return err
 		}

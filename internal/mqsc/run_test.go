@@ -207,8 +207,8 @@ func TestSummaryForms(t *testing.T) {
 		want string
 	}{
 		{Result{}, "No MQSC commands read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n"},
-		{Result{1, 1, 1, false}, "One MQSC command read.\nOne command has a syntax error.\nOne valid MQSC command could not be processed.\n"},
-		{Result{10, 2, 3, true}, "10 MQSC commands read.\n2 commands have a syntax error.\n3 valid MQSC commands could not be processed.\n"},
+		{Result{1, 1, 1, false, 0}, "One MQSC command read.\nOne command has a syntax error.\nOne valid MQSC command could not be processed.\n"},
+		{Result{10, 2, 3, true, 0}, "10 MQSC commands read.\n2 commands have a syntax error.\n3 valid MQSC commands could not be processed.\n"},
 	} {
 		var b bytes.Buffer
 		WriteSummary(&b, tc.r)
@@ -232,7 +232,7 @@ func TestQueryRoundTrip(t *testing.T) {
 	}
 	var mu sync.Mutex
 	h := map[string]string{}
-	want := Result{Commands: 12, SyntaxErrors: 1, Failed: 2, Ended: true}
+	want := Result{Commands: 12, SyntaxErrors: 1, Failed: 2, Ended: true, StoppedAt: 3}
 	want.SetTrailers(func(k, v string) { mu.Lock(); h[k] = v; mu.Unlock() })
 	got, ok := ResultOf(func(k string) string { return h[k] })
 	if !ok || got != want {

@@ -18,20 +18,21 @@ const (
 	TrailerSyntaxErrors = "Qmgrd-Mqsc-Syntax-Errors"
 	TrailerFailed       = "Qmgrd-Mqsc-Failed"
 	TrailerEnded        = "Qmgrd-Mqsc-Ended"
+	TrailerStoppedAt    = "Qmgrd-Mqsc-Stopped-At"
 )
 
 // TrailerNames is what the Trailer header of the response announces.
-var TrailerNames = strings.Join([]string{TrailerCommands, TrailerSyntaxErrors, TrailerFailed, TrailerEnded}, ", ")
+var TrailerNames = strings.Join([]string{TrailerCommands, TrailerSyntaxErrors, TrailerFailed, TrailerEnded, TrailerStoppedAt}, ", ")
 
 // OptionsOf reads the options of a request: echo=no, first=N, summary=no, json=yes, verify=yes, plainids=yes,
-// names=KEY, prefix=TEXT, anycase=yes, notes=yes.
+// names=KEY, prefix=TEXT, anycase=yes, notes=yes, stoponerror=yes.
 func OptionsOf(q url.Values) (RunOptions, error) {
 	o := RunOptions{Echo: true, Summary: true, FirstNumber: 1, Names: NameQuery{Key: strings.ToUpper(q.Get("names")), Prefix: q.Get("prefix")}}
 	for _, p := range []struct {
 		key string
 		to  *bool
 	}{{"echo", &o.Echo}, {"summary", &o.Summary}, {"json", &o.JSON}, {"verify", &o.Verify}, {"plainids", &o.PlainIDs},
-		{"anycase", &o.Names.AnyCase}, {"notes", &o.Notes}} {
+		{"anycase", &o.Names.AnyCase}, {"notes", &o.Notes}, {"stoponerror", &o.StopOnError}} {
 		switch v := q.Get(p.key); strings.ToLower(v) {
 		case "":
 		case "yes":
@@ -70,6 +71,9 @@ func (o RunOptions) Query() url.Values {
 	if o.Notes {
 		q.Set("notes", "yes")
 	}
+	if o.StopOnError {
+		q.Set("stoponerror", "yes")
+	}
 	if o.PlainIDs {
 		q.Set("plainids", "yes")
 	}
@@ -96,6 +100,7 @@ func (r Result) SetTrailers(set func(key, value string)) {
 		ended = "yes"
 	}
 	set(TrailerEnded, ended)
+	set(TrailerStoppedAt, strconv.Itoa(r.StoppedAt))
 }
 
 // ResultOf reads the counts back; false when they are not there, as after a broken connection.
@@ -115,6 +120,7 @@ func ResultOf(get func(key string) string) (Result, bool) {
 	case "yes", "true", "1":
 		r.Ended = true
 	}
+	r.StoppedAt, _ = strconv.Atoi(get(TrailerStoppedAt)) // 0.9.0 does not send it
 	return r, true
 }
 

@@ -101,7 +101,11 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 		s.log.Warn().Err(err).Int("commands", res.Commands).Msg("a script was truncated")
 		panic(http.ErrAbortHandler)
 	}
-	finished()
+	if res.StoppedAt == 0 {
+		finished()
+	} else { // its flows stay unfinished; closing the connection with unread input could lose the report
+		_, _ = io.Copy(io.Discard, script)
+	}
 	res.SetTrailers(h.Set)
 	return nil
 }
