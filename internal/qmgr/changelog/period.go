@@ -12,7 +12,7 @@ func (l *Log) ReadAll(q Query) ([]Entry, error) {
 	if l == nil {
 		return nil, errors.New("this queue manager has no change log")
 	}
-	q.Limit = MaxEntries
+	q.Limit, q.checksCoverage = MaxEntries, true
 	page, err := l.Read(q)
 	if err != nil {
 		return nil, err

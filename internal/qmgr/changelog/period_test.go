@@ -35,6 +35,13 @@ func TestReadAllFailsForAPeriodWithGaps(t *testing.T) {
 	expect(first, 0, "older files are gone")
 	recent := record(2)
 	expect(recent, 2, "")
+	log.Record(changelog.Actor{}, changelog.Entry{Action: changelog.Create, Type: "QLOCAL", Name: "OTHER"})
+	if got, err := log.ReadAll(changelog.Query{Since: recent, Object: "OTHER"}); len(got) != 1 || err != nil {
+		t.Errorf("one object: %d entries, %v", len(got), err)
+	}
+	if _, err := log.ReadAll(changelog.Query{Since: first, Object: "NONE"}); err == nil {
+		t.Error("an object without entries hides the rotation")
+	}
 	f, err := os.OpenFile(filepath.Join(dir, "changes.log"), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)

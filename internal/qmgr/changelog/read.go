@@ -30,6 +30,8 @@ type Query struct {
 	Since       time.Time
 	Limit       int
 	Sees        func(kind attr.Kind, name string) bool // nil selects all
+
+	checksCoverage bool // every line is decoded, because the times and damage of all count
 }
 
 // Page is the result of a query.
@@ -89,7 +91,7 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 	lines.Buffer(nil, FileSize)
 	for lines.Scan() {
 		line := lines.Bytes()
-		if !bytes.Contains(line, nameStart) || !bytes.Contains(line, originStart) { // much cheaper than decoding
+		if !q.checksCoverage && (!bytes.Contains(line, nameStart) || !bytes.Contains(line, originStart)) { // much cheaper than decoding
 			continue
 		}
 		if start := bytes.LastIndex(line, []byte(`{"v":`)); start > 0 { // after a line that a crash cut short
