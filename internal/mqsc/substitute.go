@@ -88,7 +88,15 @@ func Substitute(script io.Reader, values map[string]string) io.Reader {
 	return &substituter{passages: NewPassages(script), values: values}
 }
 
+// Variables returns the names, in upper case, that Substitute would look for in a script.
+func Variables(script io.Reader) (map[string]bool, error) {
+	s := &substituter{passages: NewPassages(script), seen: map[string]bool{}}
+	_, err := io.Copy(io.Discard, s)
+	return s.seen, err
+}
+
 type substituter struct {
+	seen     map[string]bool // nil unless it is for Variables
 	passages *Passages
 	values   map[string]string
 	out      bytes.Buffer
@@ -129,14 +137,18 @@ func (s *substituter) rewrite(p *Passage) string {
 func (s *substituter) command(text string) string {
 	raw, err := scanCommand(text)
 	if err != nil { // the queue manager reports it
+		attr.ReplaceInserts(text, s.value) // so that a syntax error does not make its variables look unused
 		return text
 	}
 	var b strings.Builder
 	at := 0
 	for _, p := range append([]rawParam{raw.object}, raw.params...) {
 		for _, it := range p.items {
+			if upper(p.key) == "SOURCE" {
+				continue
+			}
 			value := attr.ReplaceInserts(it.text, s.value)
-			if value == it.text || upper(p.key) == "SOURCE" {
+			if value == it.text {
 				continue
 			}
 			if it.quoted || value == "" || strings.ContainsFunc(value, needsQuotes) {
@@ -150,6 +162,9 @@ func (s *substituter) command(text string) string {
 }
 
 func (s *substituter) value(name string) (string, bool) {
+	if s.seen != nil {
+		s.seen[upper(name)] = true
+	}
 	value, ok := s.values[upper(name)]
 	return value, ok
 }

@@ -141,3 +141,69 @@ DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN); DEFINE FNODE(O) FLOW(F) NTYPE(
 func TestSubscriptionsComeBeforeWhatPreventsThem(t *testing.T) {
 	mustApply(t, start(t), "DEFINE TOPIC(T) TOPICSTR('t'); DEFINE SUB(S) TOPICOBJ(T) DESTCLAS(MANAGED); ALTER TOPIC(T) DURSUB(NO)", false)
 }
+
+func TestUnreplacedVariables(t *testing.T) {
+	n := start(t)
+	for _, script := range []string{
+		"SET CHLAUTH('*') TYPE(BLOCKUSER) USERLIST('*MQADMIN','+TYPO+') ACTION(REPLACE)",
+		"SET AUTHREC PROFILE('**') OBJTYPE(QUEUE) GROUP('+TYPO+') AUTHADD(GET)",
+		"SET AUTHREC PROFILE('**') OBJTYPE(QUEUE) PRINCIPAL('+TYPO+') AUTHADD(GET)",
+		"SET CHLAUTH(C) TYPE(USERMAP) CLNTUSER('+TYPO+') USERSRC(NOACCESS)",
+		"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('+TYPO+')",
+		"DEFINE QLOCAL(+TYPO+)",
+	} {
+		mustBeRefused(t, n, script, false, "--var TYPO=value")
+	}
+	contains(t, mustApply(t, n, "DEFINE TOPIC(T) TOPICSTR('price/+TYPO+')", false), "+TYPO+ stays in TOPICSTR")
+	if text := mustApply(t, n, "DEFINE SUB(S) TOPICSTR('a/+/b/+/+QMNAME+') DESTCLAS(MANAGED)", false); strings.Contains(text, "Warnings") {
+		t.Error(text)
+	}
+}
+
+func TestSubscriptionFollowsItsTopic(t *testing.T) {
+	n := start(t)
+	const old = "DEFINE TOPIC(T) TOPICSTR('old'); DEFINE SUB(S) TOPICOBJ(T) DESTCLAS(MANAGED)"
+	moved := strings.Replace(old, "old", "new", 1)
+	n.MQSC("%s", old)
+	n.Put(n.Attr("DISPLAY SUB(S)", "DEST"), "kept")
+	mustBeRefused(t, n, moved, false, "it would discard messages (1)")
+	n.Drain(n.Attr("DISPLAY SUB(S)", "DEST"))
+	mustApply(t, n, moved, false)
+	contains(t, n.MQSC("DISPLAY TPSTATUS('new') SUBCOUNT"), "SUBCOUNT(1)")
+	n.MQSC("%s", n.Undo(apply.UndoRequest{Apply: "test"}).Script())
+	contains(t, n.MQSC("DISPLAY TPSTATUS('old') SUBCOUNT"), "SUBCOUNT(1)")
+	n.MQSC("DELETE TOPIC(T); DEFINE TOPIC(T) TOPICSTR('new')")
+	contains(t, driftOf(n, moved), "~ SUB(S)", "TOPICSTR(old) -> TOPICSTR(new)")
+}
+
+func driftOf(n *testnet.Node, script string) string {
+	var text strings.Builder
+	_ = n.Drift(script).WriteText(&text)
+	return text.String()
+}
+
+func TestDriftNamesTheLineOfTheAttribute(t *testing.T) {
+	n := start(t)
+	n.MQSC("ALTER QMGR DEADQ(A) MAXHANDS(99)")
+	contains(t, driftOf(n, "ALTER QMGR DEADQ(A)"), "~ QMGR(QM1)  not in the files")
+	contains(t, driftOf(n, "ALTER QMGR MAXHANDS(7)\nALTER QMGR DEADQ(A)"), "~ QMGR(QM1)  script:1")
+}
+
+func TestAddedSystemChannelIsDriftThatPruneLeaves(t *testing.T) {
+	n := start(t)
+	saved := export(n)
+	n.MQSC("DEFINE CHANNEL(SYSTEM.ADMIN.SVRCONN) CHLTYPE(SVRCONN) MCAUSER('mqm'); DEFINE SERVICE(SYSTEM.MINE)")
+	contains(t, driftOf(n, saved), "- CHANNEL(SYSTEM.ADMIN.SVRCONN)", "- SERVICE(SYSTEM.MINE)")
+	contains(t, mustApply(t, n, saved, true), "- CHANNEL(SYSTEM.ADMIN.SVRCONN)", "Nothing to change.")
+}
+
+func TestCommandsForDynamicQueuesAreRefused(t *testing.T) {
+	n := start(t)
+	n.MQSC("DEFINE QMODEL(M) DEFTYPE(PERMDYN)")
+	q, err := n.Connect().Open(t.Context(), "M", mq.InputShared)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustBeRefused(t, n, "ALTER QLOCAL('"+q.Name()+"') MAXDEPTH(7)", false, "apply does not manage it")
+	mustBeRefused(t, n, "DELETE QLOCAL('"+q.Name()+"')", false, "apply does not manage it")
+}

@@ -111,11 +111,13 @@ func (a *authority) take(c *change, d *objdef.Def) {
 }
 
 // put changes a record in the table of the present state.
-func (a *authority) put(c *change, d *objdef.Def) {
+func (a *authority) put(c *change, d *objdef.Def) { putRecord(a.now, c, d) }
+
+func putRecord(table *auth.Records, c *change, d *objdef.Def) {
 	if d == nil {
-		a.now.Delete(c.record())
+		table.Delete(c.record())
 	} else {
-		a.now.Set(access.RecordOf(d))
+		table.Set(access.RecordOf(d))
 	}
 }
 

@@ -21,6 +21,7 @@ type goal struct {
 	operations []diff.Operation
 	// sparesQueues leaves a queue or subscription that cannot be deleted without a loss, instead of refusing the plan.
 	sparesQueues bool
+	keptQueues   []string // new queues that an undo leaves because of a later change
 }
 
 type objectKey struct {
@@ -34,6 +35,7 @@ type change struct {
 	live, target *objdef.Def
 	passwords    map[string]string // see statement.Goal
 	place        diff.Place
+	moves        bool // a subscription to another topic string, which needs a DELETE and a DEFINE
 }
 
 func isOfFlow(class objdef.Class) bool {
@@ -104,7 +106,8 @@ func checkNotEmpty(request Request, c *diff.Comparison) error {
 	return nil
 }
 
-// startUpMentions returns what the queue manager's own scripts say about each object. It ignores the commands that fail.
+// startUpMentions returns what the queue manager's own scripts say about each object. A definition counts even if it fails,
+// because it may need an object from the applied files.
 func (s *Service) startUpMentions(ctx context.Context, id auth.Identity) (map[objectKey]diff.Mention, error) {
 	scripts, err := s.StartUp()
 	if err != nil || len(scripts) == 0 {
@@ -120,6 +123,9 @@ func (s *Service) startUpMentions(ctx context.Context, id auth.Identity) (map[ob
 			mentions[objectKey{o.Key, o.Group}] = o.Mention
 		}
 	}
+	for _, k := range comparison.Attempted {
+		mentions[objectKey{k, false}], mentions[objectKey{k, true}] = diff.Mention{Whole: true}, diff.Mention{Whole: true}
+	}
 	return mentions, nil
 }
 
@@ -133,7 +139,7 @@ type targets struct {
 func (t *targets) of(o *diff.Object) *objdef.Def {
 	startUp := t.startUp[objectKey{o.Key, o.Group}]
 	whole := o.Whole || isOfFlow(o.Key.Class) && t.wholeFlows[flowOf(o.Key)]
-	prunes := t.prune && !startUp.Whole
+	prunes := t.prune && !startUp.Whole && !o.Spared
 	if o.Live == nil || o.Expected == nil || o.Live.Kind != o.Expected.Kind {
 		if whole || o.Mentioned() || prunes && !startUp.Mentioned() {
 			return o.Expected
@@ -159,6 +165,7 @@ func changeTo(o *diff.Object, target *objdef.Def) *change {
 	if target == nil {
 		return c
 	}
+	c.moves = diff.MovesSubscription(o.Live, target)
 	for i := range target.Schema.Attrs {
 		if a := &target.Schema.Attrs[i]; a.Hidden {
 			if password, named := o.Named(a.Name); named {

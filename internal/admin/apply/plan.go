@@ -83,8 +83,25 @@ func (s *Service) plan(ctx context.Context, id auth.Identity, asCaller bool, g *
 	return p.steps, nil
 }
 
-// attempt plans once. With subscriptionsFirst, settings that prevent new subscriptions take effect after those of the goal exist.
+// attempt plans in one order. With subscriptionsFirst, settings that prevent new subscriptions take effect after those of the goal exist.
 func (s *Service) attempt(ctx context.Context, id auth.Identity, asCaller bool, g *goal, subscriptionsFirst bool) (*planner, error) {
+	p, err := s.planAll(ctx, id, asCaller, g, subscriptionsFirst)
+	if err != nil || !g.sparesQueues {
+		return p, err
+	}
+	rest, kept := p.withoutRecordsOfSparedQueues()
+	if len(kept) == 0 {
+		return p, nil
+	}
+	if p, err = s.planAll(ctx, id, asCaller, rest, subscriptionsFirst); err != nil {
+		return nil, err
+	}
+	p.notRun = append(p.notRun, kept...)
+	return p, nil
+}
+
+// planAll tries every change of a goal on a new copy.
+func (s *Service) planAll(ctx context.Context, id auth.Identity, asCaller bool, g *goal, subscriptionsFirst bool) (*planner, error) {
 	scratch, err := s.diffs.OpenCopy(id)
 	if err != nil {
 		return nil, err
@@ -146,7 +163,7 @@ func (p *planner) deleteUnused() {
 func (p *planner) delete(classes ...objdef.Class) {
 	for _, class := range classes {
 		for _, c := range p.byClass[class] {
-			if c.target == nil || (class == objdef.ClassTopic || class == objdef.ClassSub) && statement.Replaces(c.live, c.target) {
+			if c.target == nil || c.moves || (class == objdef.ClassTopic || class == objdef.ClassSub) && statement.Replaces(c.live, c.target) {
 				p.reach(c, nil)
 			}
 		}

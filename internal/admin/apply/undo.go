@@ -42,10 +42,14 @@ func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoReques
 			return err
 		}
 		for i := range slices.Backward(entries) {
-			if slices.Contains(administrators, entries[i].Origin) {
-				past.reverse(&entries[i])
+			e := &entries[i]
+			if slices.Contains(administrators, e.Origin) && (request.Apply == "" || e.Application == application(request.Apply)) {
+				past.reverse(e)
+			} else {
+				past.skip(e)
 			}
 		}
+		past.keepFlowsWithParts()
 		g := past.goal()
 		report.NotRestored = past.notRestored(g)
 		steps, err := s.plan(ctx, id, false, g, report)
@@ -55,6 +59,7 @@ func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoReques
 	return report, err
 }
 
+// entriesToUndo returns all entries of the period, which for an apply begins with its first change.
 func (s *Service) entriesToUndo(id auth.Identity, request UndoRequest) ([]changelog.Entry, error) {
 	q := changelog.Query{Since: request.Since, Object: request.Object, Sees: executor.NewViewer(s.manager, id).Sees}
 	switch {
@@ -66,10 +71,14 @@ func (s *Service) entriesToUndo(id auth.Identity, request UndoRequest) ([]change
 		return nil, changelog.NotCovered("another instance may have been active", s.ActiveSince)
 	}
 	entries, err := s.manager.ChangeLog().ReadAll(q)
-	if err == nil && len(entries) == 0 && request.Apply != "" {
-		err = fmt.Errorf("this instance's change log has no matching change of apply %.32q", request.Apply)
+	switch {
+	case err != nil, request.Apply == "":
+		return entries, err
+	case len(entries) == 0:
+		return nil, fmt.Errorf("this instance's change log has no matching change of apply %.32q", request.Apply)
 	}
-	return entries, err
+	q.Application, q.Since = "", entries[0].Time
+	return s.manager.ChangeLog().ReadAll(q)
 }
 
 // past is the definitions as they were before the entries that have been reversed so far.
@@ -80,6 +89,9 @@ type past struct {
 	seen       map[objectKey]bool
 	gaps       []gap
 	admin      bool
+
+	redefined, altered map[objectKey]bool // by the entries that have been skipped so far
+	keptQueues         []string
 }
 
 // gap is something that the log cannot restore.
@@ -90,7 +102,7 @@ type gap struct {
 
 func (s *Service) newPast(id auth.Identity) (*past, error) {
 	p := &past{live: map[objectKey]*objdef.Def{}, defs: map[objectKey]*objdef.Def{}, rules: map[string]string{}, seen: map[objectKey]bool{},
-		admin: id.Admin}
+		admin: id.Admin, redefined: map[objectKey]bool{}, altered: map[objectKey]bool{}}
 	err := s.diffs.EachLive(id, func(k qmgr.Key, group bool, d *objdef.Def) {
 		p.live[objectKey{k, group}], p.defs[objectKey{k, group}] = d, d
 		if k.Class == objdef.ClassChlauth {
@@ -129,7 +141,7 @@ func (p *past) reverse(e *changelog.Entry) {
 	hasSource := slices.ContainsFunc(e.Attributes, func(a changelog.Attribute) bool { return a.Name == "SOURCE" })
 	switch current := p.defs[k]; {
 	case e.Action == changelog.Create:
-		p.defs[k] = nil
+		p.defs[k] = p.beforeCreation(e, k, current)
 	case k.Class == graph.ClassESQL && (hasSource || !p.admin):
 		p.defs[k] = p.live[k]
 		p.lacks(e, nil, "its source")
@@ -140,6 +152,62 @@ func (p *past) reverse(e *changelog.Entry) {
 	default:
 		p.lacks(e, nil, "a later change, which is not undone, has defined or deleted it")
 	}
+}
+
+// skip notes an entry that is not undone. What applications and channels set on a queue, such as GET(DISABLED), does not keep it.
+func (p *past) skip(e *changelog.Entry) {
+	switch {
+	case e.Action == changelog.Create:
+		p.redefined[p.keyOf(e)] = true
+	case e.Action == changelog.Alter && (e.Type != "QLOCAL" || slices.Contains(administrators, e.Origin)):
+		p.altered[p.keyOf(e)] = true
+	}
+}
+
+// beforeCreation returns nil, unless deleting the object that an entry creates would take a skipped change with it.
+func (p *past) beforeCreation(e *changelog.Entry, k objectKey, current *objdef.Def) *objdef.Def {
+	same := func(a, b changelog.Attribute) bool { return a.Name == b.Name && a.New == b.New }
+	if current == nil || !p.redefined[k] && (!p.altered[k] || slices.EqualFunc(e.Attributes, changelog.Differences(nil, current), same)) {
+		return nil
+	}
+	p.lacks(e, &k, "its absence, because a later change, which is not undone, has defined or altered it")
+	switch {
+	case k.Class == objdef.ClassQueue:
+		p.keptQueues = append(p.keptQueues, k.Name)
+	case k.Class == objdef.ClassAuthrec && !p.redefined[k]:
+		return p.revert(e, k, current)
+	}
+	return current
+}
+
+// keepFlowsWithParts leaves a new flow whole if one of its nodes or wires stays.
+func (p *past) keepFlowsWithParts() {
+	kept := map[string]bool{}
+	for k, d := range p.defs {
+		if d == nil || !isOfFlow(k.Class) {
+			continue
+		}
+		flow := objectKey{Key: qmgr.Key{Class: graph.ClassFlow, Name: flowOf(k.Key)}}
+		if p.live[flow] != nil && p.defs[flow] == nil {
+			kept[flow.Name] = true
+			p.gaps = append(p.gaps, gap{text: changelog.Title("FLOW", flow.Name) +
+				": its absence, because a later change, which is not undone, has defined or altered a part of it"})
+		}
+	}
+	for _, k := range p.touched {
+		if isOfFlow(k.Class) && kept[flowOf(k.Key)] {
+			p.defs[k] = p.live[k]
+		}
+	}
+}
+
+// movesBack reports whether a subscription has been defined again, for a topic object that is to get its old string.
+func (p *past) movesBack(live, old *objdef.Def) bool {
+	if live == nil || old == nil || old.Kind != "SUB" || old.SubExtra().Topic != "" { // only a restored one has none
+		return false
+	}
+	topic := objectKey{Key: qmgr.Key{Class: objdef.ClassTopic, Name: old.Get("TOPICOBJ")}}
+	return p.live[topic] != nil && p.defs[topic] != nil && p.live[topic].Get("TOPICSTR") != p.defs[topic].Get("TOPICSTR")
 }
 
 // keyOf reverses changelog.NameOf.
@@ -230,11 +298,12 @@ func (p *past) setOld(e *changelog.Entry, k objectKey, d *objdef.Def, a changelo
 }
 
 func (p *past) goal() *goal {
-	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, sparesQueues: true}
+	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, sparesQueues: true, keptQueues: p.keptQueues}
 	for _, k := range p.touched {
 		live, old := p.live[k], p.defs[k]
-		if live != old && (live == nil || old == nil || live.Kind != old.Kind || len(changelog.Differences(live, old)) > 0) {
-			g.changes = append(g.changes, &change{objectKey: k, live: live, target: old})
+		moves := p.movesBack(live, old)
+		if moves || live != old && (live == nil || old == nil || live.Kind != old.Kind || len(changelog.Differences(live, old)) > 0) {
+			g.changes = append(g.changes, &change{objectKey: k, live: live, target: old, moves: moves})
 		}
 	}
 	for k, d := range p.defs {

@@ -56,3 +56,34 @@ func TestUndoOfAnApplyKeepsOtherChanges(t *testing.T) {
 	n.MQSC("ALTER QLOCAL(A) DESCR('by hand') DEFPSIST(YES)")
 	contains(t, n.Undo(apply.UndoRequest{Apply: "test"}).Script(), "ALTER QLOCAL('A') MAXDEPTH(5000)\n", "DESCR(), because a later change")
 }
+
+func TestUndoGivesNoAccessToAQueueThatStays(t *testing.T) {
+	n := start(t)
+	n.MQSC("SET AUTHREC PROFILE('**') OBJTYPE(QUEUE) GROUP('g','h') AUTHADD(GET)")
+	mustApply(t, n, `DEFINE QLOCAL(NEW.A); DEFINE QLOCAL(EMPTY)
+SET AUTHREC PROFILE(NEW.A) OBJTYPE(QUEUE) GROUP('g') AUTHADD(NONE); SET AUTHREC PROFILE('NEW.*') OBJTYPE(QUEUE) GROUP('h') AUTHADD(NONE)
+SET AUTHREC PROFILE('NEW.*') OBJTYPE(QUEUE) GROUP('i') AUTHADD(GET); SET AUTHREC PROFILE(EMPTY) OBJTYPE(QUEUE) GROUP('g') AUTHADD(NONE)`, false)
+	n.Put("NEW.A", "secret")
+	script := n.Undo(apply.UndoRequest{Apply: "test"}).Script()
+	contains(t, script, "because queue NEW.A stays")
+	n.MQSC("%s", script)
+	after := export(n)
+	contains(t, n.MQSC("DISPLAY AUTHREC PROFILE(NEW.A) MATCH(EXACT)"), "ENTITY(g)")
+	contains(t, n.MQSC("DISPLAY AUTHREC PROFILE('NEW.*') MATCH(EXACT)"), "ENTITY(h)")
+	if strings.Contains(after, "EMPTY") || strings.Contains(after, "GROUP('i')") {
+		t.Error(script)
+	}
+}
+
+func TestUndoKeepsNewObjectsThatOthersHaveChanged(t *testing.T) {
+	n := start(t)
+	mustApply(t, n, `DEFINE QLOCAL(AGAIN); DEFINE QLOCAL(BACK); SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.1.*')
+SET AUTHREC PROFILE('X.*') OBJTYPE(QUEUE) GROUP('g') AUTHADD(PUT); DEFINE FLOW(F)`, false)
+	n.MQSC(`DELETE QLOCAL(AGAIN); DEFINE QLOCAL(AGAIN); ALTER QLOCAL(BACK) MAXDEPTH(1); ALTER QLOCAL(BACK) MAXDEPTH(5000)
+SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.2.*') ACTION(ADD); SET AUTHREC PROFILE('X.*') OBJTYPE(QUEUE) GROUP('g') AUTHADD(GET)
+DEFINE FNODE(N) FLOW(F) NTYPE(TRACE)`)
+	script := n.Undo(apply.UndoRequest{Apply: "test"}).Script()
+	contains(t, script, "QLOCAL(AGAIN): its absence", "BLOCKADDR): its absence", "FLOW(F): its absence", "DELETE QLOCAL('BACK')", "AUTHRMV(PUT)")
+	n.MQSC("%s", script)
+	contains(t, export(n), "QLOCAL('AGAIN')", "10.2.*", "FNODE('N')")
+}

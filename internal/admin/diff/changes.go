@@ -32,6 +32,15 @@ type history struct {
 	messages      int
 	namedUser     bool // a command gave SUBUSER
 	Mention            // only for Compare
+
+	definedAt Place           // the last command other than ALTER
+	alters    []placedCommand // since then
+	spared    bool            // see Object.Spared
+}
+
+type placedCommand struct {
+	command *attr.Command
+	place   Place
 }
 
 // historyOf returns an object's history, which begins with the given definition if it is new.
@@ -48,7 +57,12 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 	h := t.historyOf(objectKey{change.Key, change.Group}, change.Old)
 	h.place = cmp.Or(h.place, place)
 	h.namedUser = h.namedUser || c.Has("SUBUSER")
-	if t.comparison != nil {
+	if c.Verb == "ALTER" {
+		h.alters = append(h.alters, placedCommand{c, place})
+	} else {
+		h.definedAt, h.alters = place, nil
+	}
+	if t.comparison != nil && !t.builtIn {
 		h.Mention.add(c, change)
 	}
 	h.after = change.New
@@ -110,6 +124,10 @@ func (t *trial) describe(h *history) []Change {
 				c.Attributes = append(c.Attributes, a)
 			}
 		}
+		if MovesSubscription(h.before, h.after) && h.before.Get("TOPICOBJ") == h.after.Get("TOPICOBJ") &&
+			h.before.Get("TOPICSTR") == h.after.Get("TOPICSTR") { // the topic object has another string now
+			c.Attributes = append(c.Attributes, Attribute{Name: "TOPICSTR", Old: h.before.SubExtra().Topic, New: h.after.SubExtra().Topic})
+		}
 		if len(c.Attributes) == 0 {
 			return nil
 		}
@@ -127,6 +145,11 @@ func (t *trial) describe(h *history) []Change {
 		list = append(list, c)
 	}
 	return list
+}
+
+// MovesSubscription reports whether two definitions of a subscription have different full topic strings. Either may be nil.
+func MovesSubscription(before, after *objdef.Def) bool {
+	return before != nil && after != nil && before.Kind == "SUB" && before.SubExtra().Topic != after.SubExtra().Topic
 }
 
 // wiresReordered reports whether a wire has changed places with another of its flow. The numbers themselves do not matter.

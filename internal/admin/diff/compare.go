@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
@@ -21,6 +23,7 @@ type Comparison struct {
 	Operations         []Operation
 	Failures, Warnings []Note
 	Definitions        map[string]int // by file: how many of its commands define, alter or delete
+	Attempted          []qmgr.Key     // the objects and authority records of each DEFINE or SET that fails
 
 	trial    *trial
 	live     map[objectKey]*objdef.Def
@@ -33,6 +36,7 @@ type Object struct {
 	Group          bool        // the QSGDISP(GROUP) definition
 	Live, Expected *objdef.Def // either may be nil
 	Place          Place
+	Spared         bool // the scripts lack it, but a prune must not delete it
 	Mention
 }
 
@@ -82,7 +86,7 @@ func (s *Service) Compare(ctx context.Context, id auth.Identity, scripts []Scrip
 	c.Failures, c.Warnings, c.live, c.liveCopy = append(t.report.Failures, c.Failures...), t.report.Warnings, nil, nil
 	c.Objects = make([]Object, len(t.order))
 	for i, h := range t.order {
-		c.Objects[i] = Object{h.key.Key, h.key.group, h.before, h.after, h.place, h.Mention}
+		c.Objects[i] = Object{h.key.Key, h.key.group, h.before, h.after, h.place, h.spared, h.Mention}
 	}
 	return c, ctx.Err()
 }
@@ -163,6 +167,35 @@ func (c *Comparison) note(p *pending, n Note) {
 	case !objdef.Blank(p.command.Peek("CMDSCOPE")):
 		n.Messages = []string{"CMDSCOPE cannot be applied; apply the files to each member, or use QSGDISP(GROUP)"}
 		c.Failures = append(c.Failures, n)
+	case p.Reply.Failed():
+		c.Attempted = append(c.Attempted, c.keysDefinedBy(p.command)...)
+	case slices.ContainsFunc(p.Changes, p.changesDynamicObject):
+		n.Messages = []string{"an application has created this object, so apply does not manage it; use runmqsc for this command"}
+		c.Failures = append(c.Failures, n)
 	}
 	c.Definitions[n.File]++
+}
+
+// changesDynamicObject reports whether the command's own object is one that comparisons leave out.
+func (p *pending) changesDynamicObject(change executor.Transition) bool {
+	return change.Old != nil && change.Key.Class == objdef.ClassOf(p.command.Kind) && !export.Includes(change.Old)
+}
+
+// keysDefinedBy returns the keys that a DEFINE or a SET AUTHREC names.
+func (c *Comparison) keysDefinedBy(cmd *attr.Command) (keys []qmgr.Key) {
+	expand := executor.For(c.trial.service.manager).WithInserts
+	switch {
+	case cmd.Verb == "DEFINE" && cmd.Object == "FNODE":
+		return []qmgr.Key{{Class: graph.ClassNode, Name: graph.Key(expand(cmd.Peek("FLOW")), expand(cmd.Name))}}
+	case cmd.Verb == "DEFINE":
+		return []qmgr.Key{{Class: objdef.ClassOf(cmd.Kind), Name: expand(cmd.Name)}}
+	case cmd.Verb == "SET" && cmd.Object == "AUTHREC":
+		for _, entityType := range []string{"GROUP", "PRINCIPAL"} {
+			for entity := range strings.SplitSeq(cmd.Peek(entityType), attr.ListSep) {
+				name := objdef.AuthrecKey(cmd.Peek("OBJTYPE"), expand(cmd.Peek("PROFILE")), entityType, entity)
+				keys = append(keys, qmgr.Key{Class: objdef.ClassAuthrec, Name: name})
+			}
+		}
+	}
+	return keys
 }

@@ -21,6 +21,11 @@ func (x *Request) insertValue(word string) (string, bool) {
 	return v, ok
 }
 
+// WithInserts replaces the inserts of a name that have a value.
+func (e Executor) WithInserts(name string) string {
+	return attr.ReplaceInserts(name, (&Request{m: e.m, registry: e.registry}).insertValue)
+}
+
 // expandInserts replaces the inserts in the command's names and addresses. Those in a service's texts stay until its
 // program starts.
 func (x *Request) expandInserts() *attr.Reply {
@@ -139,5 +144,5 @@ func insertHint(word string) string {
 	case "CONNAME":
 		return "specify the connection name, as 'host(port)', or set it in qm.ini (Variables: CONNAME=host(port))"
 	}
-	return "specify the value itself, or set it in qm.ini (Variables: " + word + "=value)"
+	return "specify the value itself, give it with --var " + word + "=value, or set it in qm.ini (Variables: " + word + "=value)"
 }

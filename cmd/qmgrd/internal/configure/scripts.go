@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -88,7 +90,29 @@ func (t *templates) read(e *cli.Env, names []string) error {
 	for _, file := range files {
 		t.texts[file.Name] = file.Text
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return t.checkAllUsed()
+}
+
+// checkAllUsed refuses a --var that no file uses, because one of the two has a mistyped name.
+func (t *templates) checkAllUsed() error {
+	unused := slices.Sorted(maps.Keys(t.vars.Assigned))
+	for _, file := range t.names {
+		if len(unused) == 0 {
+			break
+		}
+		used, err := mqsc.Variables(bytes.NewReader(t.texts[file]))
+		if err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+		unused = slices.DeleteFunc(unused, func(name string) bool { return used[name] })
+	}
+	if len(unused) > 0 {
+		return fmt.Errorf("--var %s: no file uses +%[1]s+; correct the name, or leave it out", unused[0])
+	}
+	return nil
 }
 
 // scriptsFor returns the scripts for a queue manager or a context.
