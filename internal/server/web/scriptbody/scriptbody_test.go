@@ -127,7 +127,7 @@ func FuzzDecodeAgreesWithEncodingJSON(f *testing.F) {
 		}
 		same := func(a, b diff.Script) bool { return a.Name == b.Name && bytes.Equal(a.Text, b.Text) }
 		if err == nil && !slices.EqualFunc(got, want, same) {
-			t.Fatalf("got %q, want %q", got, want)
+			t.Fatalf("got %v, want %v", got, want)
 		}
 	})
 }
