@@ -42,7 +42,7 @@ func TestIdleChannelsShareALineUnlessTheyAreAskedFor(t *testing.T) {
 		t.Error(screen)
 	}
 	text := strings.Join(v.Text(100), "\n")
-	if !strings.Contains(text, "\nAMQP.B ") || !strings.Contains(text, "8F056 MQTT client boiler ") {
+	if !strings.Contains(text, "\nAMQP.B ") || !strings.Contains(text, " 0  MQTT client boiler\n") {
 		t.Error(text)
 	}
 	for filter, want := range map[string]string{"amqp": "\nAMQP.B ", "boiler": "8F056"} {
