@@ -227,7 +227,9 @@ func (c *caller) Close() error {
 }
 
 // readInput copies the request's body to unsent. Nothing waits for it, because a read of standard input cannot be interrupted.
+// It closes the body, so that a caller that writes to a pipe does not wait for a call that has failed.
 func (c *caller) readInput() {
+	defer c.req.Body.Close()
 	buffer := make([]byte, 32<<10)
 	for err := error(nil); err == nil && c.ctx.Err() == nil; {
 		var n int

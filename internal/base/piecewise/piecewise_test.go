@@ -168,6 +168,34 @@ func TestFaultAtAnyRequestEndsBothSides(t *testing.T) {
 	}
 }
 
+// A get writes acknowledgements to a pipe while it reads the messages that arrived before the link broke.
+func TestWriterOfTheBodyDoesNotWaitForAFailedCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, func(w http.ResponseWriter, r *http.Request) {
+			Admit(r, "ann")
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+		})
+		g.fault = func(n int32, _ *http.Request) error {
+			if n > 1 {
+				return io.EOF
+			}
+			return nil
+		}
+		body, writer := io.Pipe()
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://qm/path", body)
+		resp, err := Transport{g, clock.Real()}.RoundTrip(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		synctest.Wait()
+		for err == nil { // synctest reports a write that never returns
+			_, err = io.WriteString(writer, "20\n")
+		}
+	})
+}
+
 func FuzzPiece(f *testing.F) {
 	f.Add(`{"status":200,"offset":0,"length":2,"last":true}`, []byte("ab"))
 	f.Fuzz(func(t *testing.T, description string, body []byte) {
