@@ -195,13 +195,13 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("removing managed queues of %s without subscription: %w", m.opt.Name, err)
 	}
-	if err := m.subs.loadBehind(); err != nil {
-		m.cancel()
-		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
-	}
 	if err := m.startMessaging(); err != nil {
 		m.cancel()
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
+	}
+	if err := m.subs.loadBehind(); err != nil {
+		m.cancel()
+		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
 	}
 	m.subs.restoreRetained()
 	return nil

@@ -2,8 +2,6 @@ package qmgr
 
 import (
 	"cmp"
-	"context"
-	"encoding/binary"
 	"maps"
 	"slices"
 	"time"
@@ -27,14 +25,13 @@ import (
 // catchUpInterval is how often the queues of subscriptions that are behind are checked.
 const catchUpInterval = time.Second
 
-// behindPrefix and a SUBID are the key in store.TableMeta of a durable subscription that is behind. The value is missed.Topics.First.
-const behindPrefix = "sub-behind/"
-
 // catchUp has the subscriptions that are behind.
 type catchUp struct {
 	budget missed.Budget
 	added  chan struct{}
-	saving invariants.Turn // guards behindSub.stored
+
+	saving  invariants.Turn         // guards markers, and is held while they are submitted
+	markers map[string]behindMarker // by behindSub.key
 
 	mu   invariants.Ranked[invariants.Leaf]
 	subs map[*behindSub]bool
@@ -43,9 +40,8 @@ type catchUp struct {
 // behindSub is the state of a subscription that is behind. It is in catchUp.subs and in subState.behind until its topics are closed.
 type behindSub struct {
 	*missed.Topics
-	sub    *pubsub.Sub
-	key    []byte // nil unless the subscription is durable
-	stored uint64 // the value under key; 0 if there is none
+	sub *pubsub.Sub
+	key string // of its marker in the store; empty unless the subscription is durable
 
 	// Only runCatchUp uses these.
 	tracked    store.Seq // the queue's messages from this one on were put since the subscription has been behind; 0 until it is known
@@ -59,14 +55,16 @@ type unlistedWalk struct {
 	page       pubsub.Page
 }
 
-func (c *catchUp) init() { c.subs, c.added = map[*behindSub]bool{}, make(chan struct{}, 1) }
+func (c *catchUp) init() {
+	c.subs, c.markers, c.added = map[*behindSub]bool{}, map[string]behindMarker{}, make(chan struct{}, 1)
+}
 
 // add puts a subscription behind, unless it is. It returns the subscription's state.
 func (c *catchUp) add(s *pubsub.Sub, topics *missed.Topics) *behindSub {
 	state := s.Owner.(*subState)
 	b := &behindSub{Topics: topics, sub: s}
 	if s.Durable {
-		b.key = []byte(behindPrefix + HexID(s.ID))
+		b.key = behindPrefix + HexID(s.ID)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,56 +95,6 @@ func (c *catchUp) remove(b *behindSub) {
 	defer c.mu.Unlock()
 	delete(c.subs, b)
 	b.sub.Owner.(*subState).behind.CompareAndSwap(b, nil)
-}
-
-// loadBehind follows the load of the subscriptions and of the retained publications.
-func (subs *Subscriptions) loadBehind() error {
-	var stale []StateEntry
-	err := subs.m.RangeState(store.TableMeta, []byte(behindPrefix), func(key, value []byte) error {
-		o := subs.m.catalog.BySubID(string(key[len(behindPrefix):]))
-		if o == nil || o.sub.Load() == nil || len(value) != 8 {
-			stale = append(stale, StateEntry{Table: store.TableMeta, Key: slices.Clone(key)})
-			return nil
-		}
-		stored := binary.BigEndian.Uint64(value)
-		first := min(stored, subs.retain.Last()+1) // the numbers of nonpersistent publications can be used again
-		subs.catchUp.add(o.sub.Load(), missed.Restored(&subs.catchUp.budget, first)).stored = stored
-		return nil
-	})
-	if len(stale) > 0 {
-		_ = subs.m.SubmitState(stale...).Wait(context.Background()) // the next start tries again
-	}
-	return err
-}
-
-// saveBehind stores which durable subscriptions are behind, and forgets those that are done. After a failure, the next call tries again.
-func (subs *Subscriptions) saveBehind(list, done []*behindSub) {
-	c := &subs.catchUp
-	c.saving.Lock()
-	defer c.saving.Unlock()
-	var entries []StateEntry
-	for _, b := range done {
-		if b.stored != 0 {
-			entries = append(entries, StateEntry{Table: store.TableMeta, Key: b.key})
-		}
-	}
-	changed := map[*behindSub]uint64{}
-	for _, b := range list {
-		if first, found := b.First(); found && b.key != nil && first != b.stored {
-			entries = append(entries, StateEntry{store.TableMeta, b.key, binary.BigEndian.AppendUint64(nil, first)})
-			changed[b] = first
-		}
-	}
-	if len(entries) == 0 {
-		return
-	}
-	err := subs.m.SubmitState(entries...).Wait(context.Background())
-	if err != nil {
-		return // an entry that stays only repeats values after a restart
-	}
-	for b, first := range changed {
-		b.stored = first
-	}
 }
 
 // runCatchUp runs until the manager ends. It needs no timer while no subscription is behind.
@@ -264,13 +212,8 @@ func (subs *Subscriptions) putCurrentValues(u *uow, s *pubsub.Sub, ready []misse
 	defer m.leftover(u)
 	copies := subs.copier(u, currentCopy)
 	for _, r := range ready {
-		var value retain.Message
-		err := subs.retain.ReadCurrent(&pubsub.RetainedAt{Topic: r.Topic}, &value)
-		if err != nil {
-			m.opt.Log.Error().Err(err).Str("topic", r.Topic).Msg("retained publications not readable")
-		}
-		if err == nil && value.Found && !r.Last.Supersedes(missed.StampOf(value.Head.MD, value.Body)) {
-			refusal := copies.sendCurrentValue(s, r.Topic, &value.Head, value.Body)
+		if p := subs.currentValue(r); p != nil && currentCopy.wants(p, s, p.now().UnixMilli()) == discard.None {
+			_, refusal := copies.send(s, p)
 			if mover.Classify(refusal) != mover.Refused {
 				break
 			}
@@ -284,14 +227,25 @@ func (subs *Subscriptions) putCurrentValues(u *uow, s *pubsub.Sub, ready []misse
 	return done
 }
 
-func (c *copier) sendCurrentValue(s *pubsub.Sub, topic string, head *msghead.Head, body []byte) mqi.RC {
-	p := newPublication(c.m, topic, head, body)
-	p.opts, p.retained = mqi.MQPMO_RETAIN, true
-	if currentCopy.wants(p, s, p.now().UnixMilli()) != discard.None {
-		return 0
+// currentValue returns the publication that a subscription still needs on a topic, or nil.
+func (subs *Subscriptions) currentValue(r missed.Ready) *publication {
+	if r.Clear != nil {
+		head, _ := msghead.Decode(r.Clear) // noteFate has encoded it
+		p := newPublication(subs.m, r.Topic, head, nil)
+		p.clears = true
+		return p
 	}
-	_, rc := c.send(s, p)
-	return rc
+	var value retain.Message
+	err := subs.retain.ReadCurrent(&pubsub.RetainedAt{Topic: r.Topic}, &value)
+	if err != nil {
+		subs.m.opt.Log.Error().Err(err).Str("topic", r.Topic).Msg("retained publications not readable")
+	}
+	if err != nil || !value.Found || r.Last.Supersedes(missed.StampOf(value.Head.MD, value.Body)) {
+		return nil
+	}
+	p := newPublication(subs.m, r.Topic, &value.Head, value.Body)
+	p.opts, p.retained = mqi.MQPMO_RETAIN, true
+	return p
 }
 
 // listNextPage makes the next unlisted topics due. It returns false if there are none.

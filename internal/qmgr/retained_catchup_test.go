@@ -39,6 +39,13 @@ func (r till) retain(topic, values string, change ...func(*mqi.MD)) {
 	}
 }
 
+func (r till) clearAsMQTT(topic string) {
+	r.t.Helper()
+	client, err := r.m.subs.ConnectTopicClient(bg, admin, ConnectOptions{})
+	wantRC(r.t, err, 0)
+	wantRC(r.t, client.Publish(bg, nil, &TopicMessage{Topic: topic, Retain: true, Expiry: mqi.MQEI_UNLIMITED}, false), 0)
+}
+
 // expect catches up, and then empties the queue.
 func (r till) expect(want string) {
 	r.t.Helper()
@@ -245,6 +252,76 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.retry(1, "TILL")
 			r.expect("6 5")
 			r.expect("6")
+			return r
+		},
+		"a crash": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/b", "1", persistent)
+			r.retain("p/a", "2 3 4 5 6", persistent)
+			r.restart(store.Preempt)
+			r.expect("1 2 3 4")
+			r.expect("6")
+			return r
+		},
+		"a crash after a retry": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4 5", persistent)
+			r.expect("1 2 3 4")
+			r.retain("p/a", "6", persistent)
+			r.expect("6")
+			r.retry(1, "TILL")
+			r.restart(store.Preempt)
+			r.expect("5 6")
+			return r
+		},
+		"a crash between prepare and commit": func(t *testing.T) till {
+			r := newTill(t, withDeadQ)
+			r.retain("p/a", "1 2 3 4", persistent)
+			publisher := r.xaConnect()
+			wantXA(t, publisher.XAStart(bg, xid("1"), TMNoFlags), XAOK)
+			wantRC(t, tryPub(publisher, "p/a", "5", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, persistent), 0)
+			wantXA(t, publisher.XAEnd(bg, xid("1"), TMSuccess), XAOK)
+			wantXA(t, publisher.XAPrepare(bg, xid("1")), XAOK)
+			r.restart(store.Preempt)
+			r.expect("1 2 3 4")
+			r.expect("")
+			wantXA(t, r.xaConnect().XACommit(bg, xid("1"), TMNoFlags), XAOK)
+			r.expect("5")
+			return r
+		},
+		"a crash after a copy for a subscription that came after the prepare": func(t *testing.T) till {
+			r := newTill(t, withDeadQ, "DELETE SUB(TILL)", "ALTER QLOCAL(TILL) PUT(DISABLED)")
+			publisher := r.xaConnect()
+			wantXA(t, publisher.XAStart(bg, xid("1"), TMNoFlags), XAOK)
+			wantRC(t, tryPub(publisher, "p/a", "1", mqi.MQPMO_RETAIN|mqi.MQPMO_SYNCPOINT, persistent), 0)
+			wantXA(t, publisher.XAEnd(bg, xid("1"), TMSuccess), XAOK)
+			wantXA(t, publisher.XAPrepare(bg, xid("1")), XAOK)
+			r.ok("DEFINE SUB(TILL) TOPICSTR('p/#') DEST(TILL)")
+			wantXA(t, publisher.XACommit(bg, xid("1"), TMNoFlags), XAOK)
+			r.restart(store.Preempt)
+			r.ok("ALTER QLOCAL(TILL) PUT(ENABLED)")
+			r.expect("1")
+			return r
+		},
+		"an MQTT client's clear": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4")
+			r.clearAsMQTT("p/a")
+			r.expect("1 2 3 4")
+			r.m.subs.catchUpAll()
+			if depth := r.m.Lookup(ClassQueue, "TILL").Queue.depth(); depth != 1 {
+				t.Fatalf("%d messages follow, want the empty one", depth)
+			}
+			r.expect("")
+			return r
+		},
+		"a value after an MQTT client's clear": func(t *testing.T) till {
+			r := newTill(t)
+			r.retain("p/a", "1 2 3 4")
+			r.clearAsMQTT("p/a")
+			r.retain("p/a", "5")
+			r.expect("1 2 3 4")
+			r.expect("5")
 			return r
 		},
 		"a restart": func(t *testing.T) till {

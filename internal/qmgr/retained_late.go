@@ -105,7 +105,7 @@ func (subs *Subscriptions) lateCopiesOf(u *uow, c *retain.Change, pub *publicati
 		pub.useDLQ = useDLQ
 	}
 	copies := subs.copier(u, lateCopy)
-	copies.cannotFail = !mayFail
+	copies.cannotFail, copies.writing = !mayFail, !mayFail
 	for _, s := range late {
 		if s.Type == pubsub.SubProxy {
 			pub.owed = append(pub.owed, subscriptionOf(s).Peer)

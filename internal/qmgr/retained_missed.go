@@ -35,7 +35,10 @@ func (u *uow) track(c *missed.Copy) *missed.Copy {
 // fallBehind tracks a copy of a subscription that need not be behind yet.
 func (subs *Subscriptions) fallBehind(u *uow, s *pubsub.Sub, topic string) *missed.Copy {
 	for {
-		b := subs.catchUp.add(s, missed.New(&subs.catchUp.budget))
+		b := s.Owner.(*subState).behind.Load()
+		if b == nil {
+			b = subs.catchUp.add(s, missed.New(&subs.catchUp.budget))
+		}
 		tracked := u.track(b.Begin(topic))
 		if tracked != nil {
 			return tracked
@@ -51,7 +54,8 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 	}
 	lost := result == copyDiscarded || result == copyDeadLettered
 	mayFitLater := refusal == 0 || mover.Classify(refusal) != mover.Refused
-	if !lost || !mayFitLater || !p.retained && p.opts&mqi.MQPMO_RETAIN == 0 || !getsRetained(s) || !c.tracksCopies() {
+	setsValue := p.retained || p.clears || p.opts&mqi.MQPMO_RETAIN != 0
+	if !lost || !mayFitLater || !setsValue || !getsRetained(s) || !c.tracksCopies() {
 		if tracked != nil {
 			tracked.Withdraw()
 		}
@@ -65,6 +69,15 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 		number = c.m.subs.retain.Last() + 1
 	}
 	tracked.Refused(number)
+	switch b := s.Owner.(*subState).behind.Load(); {
+	case p.clears:
+		tracked.Clears(msghead.Encode(p.head))
+	case b == nil, !p.persistent(): // the subscription has ended, or a crash would take the value too
+	case c.writing:
+		b.markBehindInUnit(c.u)
+	default:
+		c.m.subs.markBehind(b, number)
+	}
 }
 
 // trackRetriedCopy precedes an application's put on a local queue. If the message is a subscriber's copy that this queue manager has made
@@ -89,6 +102,9 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 		}
 		if t, rc := resolver.destination(cfg, body); rc == 0 && t.q == q {
 			subs.fallBehind(&u, s, topic).Retried(retain.Number(current), missed.StampOf(*md, body))
+			if b := s.Owner.(*subState).behind.Load(); b != nil {
+				subs.markBehind(b, retain.Number(current))
+			}
 		}
 	}
 	return u.tracked

@@ -68,6 +68,7 @@ type topic struct {
 	decided  uint64 // the highest order of a committed copy
 	due      bool   // it counts in the budget
 	last     Stamp  // of the last copy on the queue, if that was a retried dead letter
+	clear    []byte // see Ready. It counts in the budget
 }
 
 // New returns the state of a subscription that has missed nothing yet.
@@ -92,6 +93,7 @@ type Copy struct {
 	leavesDue bool
 	number    uint64
 	last      Stamp
+	clear     []byte
 }
 
 // Begin notes a copy that is about to be put. It returns nil if t is closed.
@@ -110,6 +112,10 @@ func (t *Topics) Begin(name string) *Copy {
 
 // Refused notes that the queue has not taken the copy. number is at most that of its retained publication.
 func (c *Copy) Refused(number uint64) { c.leavesDue, c.number = true, number }
+
+// Clears follows Refused if the copy tells the subscriber that the topic's value has been removed. No retained publication can take its
+// place, so Ready has its header.
+func (c *Copy) Clears(head []byte) { c.clear = head }
 
 // Retried notes that the copy is an earlier one that comes again. number is that of the topic's retained publication.
 func (c *Copy) Retried(number uint64, stamp Stamp) {
@@ -132,9 +138,11 @@ func (c *Copy) Settle(committed bool) {
 	e := t.topics[c.topic]
 	e.inFlight--
 	if committed && (c.order > e.decided || c.leavesDue) {
+		t.setDue(c.topic, e, false, nil)
 		e.last = c.last
+		clearing := c.clear
 		if c.order < e.decided { // the subscriber may have had either one last
-			e.last = Stamp{}
+			e.last, clearing = Stamp{}, nil
 		}
 		e.decided = max(e.decided, c.order)
 		t.retried = t.retried || c.last != Stamp{}
@@ -142,15 +150,15 @@ func (c *Copy) Settle(committed bool) {
 		if due {
 			t.first = min(t.first, c.number)
 		}
-		if due && !e.due && t.budget.used.Load()+weight(c.topic) > MaxBytes {
+		if due && t.budget.used.Load()+weight(c.topic, clearing) > MaxBytes {
 			t.unlisted, due = min(t.unlisted, c.number), false
 		}
-		t.setDue(c.topic, e, due)
+		t.setDue(c.topic, e, due, clearing)
 	}
 	t.prune(c.topic, e)
 }
 
-func weight(name string) int64 { return int64(len(name) + entryBytes) }
+func weight(name string, clearing []byte) int64 { return int64(len(name) + len(clearing) + entryBytes) }
 
 func (t *Topics) entry(name string) *topic {
 	e := t.topics[name]
@@ -161,14 +169,15 @@ func (t *Topics) entry(name string) *topic {
 	return e
 }
 
-func (t *Topics) setDue(name string, e *topic, due bool) {
-	switch {
-	case due && !e.due:
-		t.budget.used.Add(weight(name))
-	case e.due && !due:
-		t.budget.used.Add(-weight(name))
+func (t *Topics) setDue(name string, e *topic, due bool, clearing []byte) {
+	if e.due {
+		t.budget.used.Add(-weight(name, e.clear))
 	}
-	e.due = due
+	e.due, e.clear = due, nil
+	if due {
+		e.clear = clearing
+		t.budget.used.Add(weight(name, clearing))
+	}
 }
 
 func (t *Topics) prune(name string, e *topic) {
@@ -180,7 +189,8 @@ func (t *Topics) prune(name string, e *topic) {
 // Ready is a topic whose current value can be sent.
 type Ready struct {
 	Topic string
-	Last  Stamp // zero unless the last copy on the queue was a retried one
+	Last  Stamp  // zero unless the last copy on the queue was a retried one
+	Clear []byte // if not nil, the last publication has removed the value, and has this header and no body
 }
 
 // Send passes up to n ready topics to send, unless there are none. send returns how many of them, from the first on, need nothing more.
@@ -197,7 +207,7 @@ func (t *Topics) Send(n int, send func([]Ready) int) int {
 	defer t.mu.Unlock()
 	for _, r := range ready[:sent] {
 		if e := t.topics[r.Topic]; e != nil {
-			t.setDue(r.Topic, e, false)
+			t.setDue(r.Topic, e, false, nil)
 			t.prune(r.Topic, e)
 		}
 	}
@@ -212,7 +222,7 @@ func (t *Topics) ready(n int) (list []Ready) {
 			break
 		}
 		if e.inFlight == 0 {
-			list = append(list, Ready{name, e.last})
+			list = append(list, Ready{name, e.last, e.clear})
 		}
 	}
 	return list
@@ -240,7 +250,7 @@ func (t *Topics) Add(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
-		t.setDue(name, t.entry(name), true)
+		t.setDue(name, t.entry(name), true, nil)
 	}
 }
 
@@ -264,7 +274,7 @@ func (t *Topics) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for name, e := range t.topics {
-		t.setDue(name, e, false)
+		t.setDue(name, e, false, nil)
 	}
 	t.topics, t.closed = nil, true
 }

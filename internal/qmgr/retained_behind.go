@@ -1,0 +1,132 @@
+package qmgr
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// The store has a marker for each durable subscription that is behind, so that it catches up after a restart too. The marker is submitted
+// before the unit of work that makes it necessary, and so is durable first. A marker that is needless, or too low, only repeats values.
+
+// behindPrefix and a SUBID are a marker's key in store.TableMeta.
+const behindPrefix = "sub-behind/"
+
+// behindMarker is what has been submitted for a subscription.
+type behindMarker struct {
+	first   uint64 // the lowest number of a retained publication that it may have missed
+	durable bool   // known to be
+}
+
+func (b *behindSub) markerEntry(first uint64) StateEntry {
+	return StateEntry{store.TableMeta, []byte(b.key), binary.BigEndian.AppendUint64(nil, first)}
+}
+
+// loadBehind follows the load of the subscriptions, the retained publications and the prepared units of work.
+func (subs *Subscriptions) loadBehind() error {
+	c := &subs.catchUp
+	var stale []StateEntry
+	err := subs.m.RangeState(store.TableMeta, []byte(behindPrefix), func(key, value []byte) error {
+		o := subs.m.catalog.BySubID(string(key[len(behindPrefix):]))
+		if o == nil || o.sub.Load() == nil || len(value) != 8 {
+			stale = append(stale, StateEntry{Table: store.TableMeta, Key: slices.Clone(key)})
+			return nil
+		}
+		stored := binary.BigEndian.Uint64(value)
+		first := min(stored, subs.retain.Last()+1) // the numbers of nonpersistent publications can be used again
+		b := c.add(o.sub.Load(), missed.Restored(&c.budget, first))
+		c.markers[b.key] = behindMarker{first: first, durable: first == stored}
+		subs.trackPrepared(b, first)
+		return nil
+	})
+	if len(stale) > 0 {
+		_ = subs.m.SubmitState(stale...).Wait(context.Background()) // the next start tries again
+	}
+	return err
+}
+
+// trackPrepared assumes that the subscription's queue has refused the retained publications that an earlier run has prepared.
+func (subs *Subscriptions) trackPrepared(b *behindSub, first uint64) {
+	for _, branch := range subs.m.xa.branches {
+		if branch.prepared == nil {
+			continue
+		}
+		for _, change := range branch.prepared.retained {
+			if change.Head != nil && b.sub.Filter().Match(change.Topic) {
+				tracked := b.Begin(change.Topic)
+				tracked.Refused(first)
+				branch.prepared.tracked = append(branch.prepared.tracked, tracked)
+			}
+		}
+	}
+}
+
+// markBehind precedes the commit after which a subscription lacks the retained publication with a number. It does not wait for the disk.
+func (subs *Subscriptions) markBehind(b *behindSub, number uint64) {
+	if b.key == "" {
+		return
+	}
+	c := &subs.catchUp
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	if marker, found := c.markers[b.key]; !found || number < marker.first {
+		c.markers[b.key] = behindMarker{first: number}
+		subs.m.SubmitState(b.markerEntry(number)) // saveBehind confirms it
+	}
+}
+
+// markBehindInUnit is markBehind for a unit of work that is being written, when nothing else may wait for room in the store.
+// It cannot consult the marker that it replaces, so it covers all numbers.
+func (b *behindSub) markBehindInUnit(u *uow) {
+	if b.key != "" {
+		b.markerEntry(1).addTo(&u.tx)
+	}
+}
+
+// saveBehind confirms the markers of the subscriptions that are behind, and deletes those of the ones that are done. After a failure,
+// the next call tries again.
+func (subs *Subscriptions) saveBehind(list, done []*behindSub) {
+	c := &subs.catchUp
+	var entries []StateEntry
+	written := map[string]uint64{}
+	c.saving.Lock()
+	for _, b := range done {
+		_, missedAny := b.First()
+		_, marked := c.markers[b.key]
+		if b.key != "" && (missedAny || marked) && b.sub.Owner.(*subState).behind.Load() == nil { // otherwise it is behind again
+			entries = append(entries, StateEntry{Table: store.TableMeta, Key: []byte(b.key)})
+			delete(c.markers, b.key)
+		}
+	}
+	for _, b := range list {
+		first, missedAny := b.First()
+		marker, marked := c.markers[b.key]
+		if marked {
+			first = min(first, marker.first)
+		}
+		if b.key != "" && (missedAny || marked) && marker != (behindMarker{first: first, durable: true}) {
+			entries = append(entries, b.markerEntry(first))
+			c.markers[b.key], written[b.key] = behindMarker{first: first}, first
+		}
+	}
+	if len(entries) == 0 {
+		c.saving.Unlock()
+		return
+	}
+	ticket := subs.m.SubmitState(entries...)
+	c.saving.Unlock() // publishers take it
+	err := ticket.Wait(context.Background())
+	if err != nil {
+		return
+	}
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	for key, first := range written {
+		if c.markers[key].first == first {
+			c.markers[key] = behindMarker{first: first, durable: true}
+		}
+	}
+}
