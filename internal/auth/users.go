@@ -54,7 +54,14 @@ type User struct {
 type Users struct {
 	byName  map[string]*User
 	deleted map[string]bool // their authority records may remain, so no client may assert them
+	lines   []fileLine      // of the file that was read, without usersHead and the lines of deleted users
 	checker *checker
+}
+
+// fileLine is what Format keeps of a line of the users file.
+type fileLine struct {
+	user    string // blank for a comment line or an empty one
+	comment string
 }
 
 // NewUsers makes an empty table.
@@ -74,12 +81,17 @@ func (u *Users) Equal(other *Users) bool {
 // ParseUsers reads a users file.
 func ParseUsers(file []byte) (*Users, error) {
 	u := NewUsers()
-	for i, line := range strings.Split(textfile.DecodeLegacy(file), "\n") {
+	for i, line := range slices.Collect(strings.Lines(textfile.DecodeLegacy(file))) {
 		text := trimBlanks(line)
 		if name, isDeleted := strings.CutPrefix(text, deletedPrefix); isDeleted {
 			u.deleted[name] = true
+			continue
+		}
+		if text == usersHead {
+			continue
 		}
 		if text == "" || text[0] == '#' {
+			u.lines = append(u.lines, fileLine{comment: text})
 			continue
 		}
 		f := splitTrimmed(trailingComment.ReplaceAllString(text, ""), ":")
@@ -94,6 +106,7 @@ func ParseUsers(file []byte) (*Users, error) {
 		}
 		groups := slices.DeleteFunc(splitTrimmed(f[2], ","), func(g string) bool { return g == "" })
 		u.byName[f[0]] = &User{Name: f[0], hash: f[1], Groups: groups}
+		u.lines = append(u.lines, fileLine{user: f[0], comment: trailingComment.FindString(text)})
 	}
 	return u, nil
 }
@@ -110,12 +123,25 @@ func splitTrimmed(s, separator string) []string {
 	return parts
 }
 
-// Format writes a users file, by name.
+// Format writes a users file. It keeps the order and the comments of the file that was read, and appends the new users by name.
 func (u *Users) Format() []byte {
 	var b bytes.Buffer
 	fmt.Fprintln(&b, usersHead)
-	for _, w := range u.List() {
-		fmt.Fprintf(&b, "%s:%s:%s\n", w.Name, w.hash, strings.Join(w.Groups, ","))
+	unwritten := maps.Clone(u.byName)
+	write := func(w *User, comment string) {
+		fmt.Fprintf(&b, "%s:%s:%s%s\n", w.Name, w.hash, strings.Join(w.Groups, ","), comment)
+		delete(unwritten, w.Name)
+	}
+	for _, line := range u.lines {
+		switch w := unwritten[line.user]; {
+		case line.user == "":
+			fmt.Fprintln(&b, line.comment)
+		case w != nil:
+			write(w, line.comment)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(unwritten)) {
+		write(u.byName[name], "")
 	}
 	for _, name := range slices.Sorted(maps.Keys(u.deleted)) {
 		if u.WasDeleted(name) {

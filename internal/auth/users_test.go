@@ -68,6 +68,27 @@ func TestEditedUsersFileIsReadAsMeant(t *testing.T) {
 	}
 }
 
+func TestRewrittenUsersFileKeepsItsComments(t *testing.T) {
+	hash, err := newHash("a password")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const before = "# Sales\r\nzoe:H:sales # until May: not mqm,x\nleaver:H: # temporary\n\n# Audit\n#old:H:\nbob:H:mqm # twice\nbob:H:\n" +
+		"# deleted: amy\n# the end"
+	const after = usersHead + "\n# Sales\nzoe:H:other # until May: not mqm,x\n\n# Audit\n#old:H:\nbob:H: # twice\n# the end\namy:H:\n" +
+		"# deleted: leaver\n"
+	u, err := ParseUsers([]byte(strings.ReplaceAll(before, ":H:", ":"+hash+":")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.Add(User{Name: "zoe", Groups: []string{"other"}, hash: hash})
+	u.Add(User{Name: "amy", hash: hash})
+	u.Delete("leaver")
+	if got := strings.ReplaceAll(string(u.Format()), hash, "H"); got != after {
+		t.Errorf("the file is\n%s\nwant\n%s", got, after)
+	}
+}
+
 func TestUsersRefuse(t *testing.T) {
 	u := NewUsers()
 	for _, c := range [][3]string{{"", "long enough", "g"}, {"a:b", "long enough", "g"}, {"a\nb", "long enough", "g"}, {"a", "short", "g"},
@@ -141,7 +162,7 @@ func FuzzParseUsers(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := ParseUsers(u.Format()); err != nil {
+		if again, err := ParseUsers(u.Format()); err != nil || len(again.byName) != len(u.byName) {
 			t.Errorf("%v of %q", err, u.Format())
 		}
 	})
