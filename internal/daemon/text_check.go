@@ -52,21 +52,38 @@ func TextWarnings(dataDir, qm string) (warnings []string) {
 	return warnings
 }
 
-// hasMisencodedRestriction reports whether a script has a command that may restrict access, and would fail for its encoding.
-func hasMisencodedRestriction(script []byte, qm string) bool {
-	lines := mqsc.NewReader(bytes.NewReader(script), nil)
-	anyExists := func(objdef.Class, string) bool { return true }
+// checkCommands returns the first error of reading a script, or of check for one of its commands.
+func checkCommands(script io.Reader, check func(*mqsc.Source) error) error {
+	lines := mqsc.NewReader(script, nil)
 	for {
 		line, err := lines.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
 		if err != nil {
-			return false // the run reports any other error than the end
+			return err
 		}
 		for _, src := range line.Commands {
-			if src.CheckForm() != nil && mayRestrictAccess(src, qm, anyExists) {
-				return true
+			if err := check(src); err != nil {
+				return err
 			}
 		}
 	}
+}
+
+// hasMisencodedRestriction reports whether a script has a command that may restrict access, and would fail for its encoding.
+func hasMisencodedRestriction(script []byte, qm string) bool {
+	if textfile.CheckLines(textfile.Normalize(script), nil) == nil { // the usual case, in which the start need not split the script twice
+		return false
+	}
+	anyExists := func(objdef.Class, string) bool { return true }
+	err := checkCommands(bytes.NewReader(script), func(src *mqsc.Source) error {
+		if src.CheckForm() != nil && mayRestrictAccess(src, qm, anyExists) {
+			return errGuessedScript
+		}
+		return nil
+	})
+	return errors.Is(err, errGuessedScript) // the run reports any other error
 }
 
 // withRestrictionsReadable returns an automatic script, decoded as in 0.9.0 if it could otherwise only stop the start or leave access open.
@@ -100,22 +117,14 @@ func checkScriptText(name, qm string) error {
 	if hasMisencodedRestriction(script, qm) {
 		return errGuessedScript
 	}
-	lines := mqsc.NewReader(mqsc.AttachSources(bytes.NewReader(script), paths.OpenBeside(name), func(error) {}), nil)
-	for {
-		line, err := lines.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
+	withSources := mqsc.AttachSources(bytes.NewReader(script), paths.OpenBeside(name), func(error) {})
+	return checkCommands(withSources, func(src *mqsc.Source) error {
+		if err := checkCommandText(src); err != nil {
+			n, _ := src.Place(0)
+			return fmt.Errorf("the command on line %d will fail: %w", n, err)
 		}
-		if err != nil {
-			return err
-		}
-		for _, src := range line.Commands {
-			if err := checkCommandText(src); err != nil {
-				n, _ := src.Place(0)
-				return fmt.Errorf("the command on line %d will fail: %w", n, err)
-			}
-		}
-	}
+		return nil
+	})
 }
 
 func checkCommandText(src *mqsc.Source) error {
