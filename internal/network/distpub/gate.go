@@ -67,7 +67,10 @@ func (e *Engine) gate(p routing.Publication, queued bool, length func() int) err
 	if started {
 		e.pending.schedule()
 	}
-	if verdict == recovery.CheckRoom {
+	switch verdict {
+	case recovery.HoldAndStartLimit: // the hold has begun since checkHold
+		return errHeld
+	case recovery.CheckRoom:
 		return e.checkRoom(r, p, length()+copyGrowth)
 	}
 	return nil

@@ -20,8 +20,10 @@ const (
 	PassAndStartLimit
 	// CheckRoom starts the time limit, and sends them if each peer that WaitsForRoom has room. Otherwise NoRoom follows.
 	CheckRoom
-	// Hold puts the publication on the publication queue, or leaves it there.
+	// Hold puts the publication on the publication queue.
 	Hold
+	// HoldAndStartLimit leaves it there. It starts the time limit, because the queue's reader now waits for the end of the hold.
+	HoldAndStartLimit
 )
 
 // Gate judges a publication. noRoom says that a NoRoom event is due, which Step has not seen yet.
@@ -30,7 +32,7 @@ func (s State) Gate(p Publication, noRoom bool) Verdict {
 	case s.Phase == Idle && !noRoom:
 		return Pass
 	case p.Queued && s.Holds():
-		return Hold
+		return HoldAndStartLimit
 	case pubsub.IsAdminTopic(p.Topic):
 		return Pass
 	case !p.Queued && p.Persistent && (s.HasBacklog() || noRoom): // a nonpersistent one would be lost there at a stop

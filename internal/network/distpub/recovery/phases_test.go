@@ -168,6 +168,7 @@ func TestAnyOrderOfEventsKeepsTheInvariants(t *testing.T) {
 
 func TestGate(t *testing.T) {
 	const admin = "$SYS/MQ/INFO"
+	verdictNames := []string{Pass: "pass", PassAndStartLimit: "limit", CheckRoom: "room", Hold: "hold", HoldAndStartLimit: "wait"}
 	for _, tc := range []struct {
 		why    string
 		p      Publication
@@ -178,14 +179,14 @@ func TestGate(t *testing.T) {
 		{"after another has found no room", Publication{Persistent: true}, true, "hold hold hold hold hold"},
 		{"local and nonpersistent", Publication{}, true, "pass limit limit limit limit"},
 		{"local and administrative", Publication{Topic: admin, Persistent: true}, true, "pass pass pass pass pass"},
-		{"queued", Publication{Queued: true, Persistent: true}, false, "pass hold room room room"},
-		{"queued and nonpersistent", Publication{Queued: true}, false, "pass hold limit limit limit"},
-		{"a replay", Publication{Queued: true, Persistent: true, Replay: true}, false, "pass hold limit limit limit"},
+		{"queued", Publication{Queued: true, Persistent: true}, false, "pass wait room room room"},
+		{"queued and nonpersistent", Publication{Queued: true}, false, "pass wait limit limit limit"},
+		{"a replay", Publication{Queued: true, Persistent: true, Replay: true}, false, "pass wait limit limit limit"},
 	} {
 		var got []string
 		for phase := range phaseNames {
 			verdict := inPhase(t, Phase(phase)).s.Gate(tc.p, tc.noRoom)
-			got = append(got, []string{Pass: "pass", PassAndStartLimit: "limit", CheckRoom: "room", Hold: "hold"}[verdict])
+			got = append(got, verdictNames[verdict])
 		}
 		if strings.Join(got, " ") != tc.want {
 			t.Errorf("%s: got %v, want %s", tc.why, got, tc.want)

@@ -11,7 +11,8 @@
 //	                                      │     ↓                   │
 //	                                   WaitingForRoom ←─────────────┘
 //
-// A Loss leads to Holding from every phase. Draining leads straight to Idle if the recovery has ended meanwhile.
+// A Loss leads to Holding from every phase, and NoRoom to WaitingForRoom from every phase but Holding. Started resumes the stored phase.
+// Draining leads straight to Idle if the recovery has ended meanwhile.
 package recovery
 
 import (
