@@ -61,7 +61,7 @@ func (e *Engine) showsForgotten(v *view, m *proxysub.Message) bool {
 	switch {
 	case r.Kind == hierarchy.Leave, r.Kind == hierarchy.Left:
 		return false
-	case r.Kind == hierarchy.Join && !r.Resumed && !stranger: // a former child begins a new relation; 0.7.0 never says Resumed
+	case r.Kind == hierarchy.Join && !r.Resumed && !stranger: // a former child begins a new relation
 		return false
 	case r.Kind == hierarchy.Join, r.Kind == hierarchy.Accept: // if it is known to have ended, the sender has been restored
 		return !slices.ContainsFunc(v.State.Former, func(f hierarchy.Former) bool { return f.Name == m.From && f.Since == r.Since })

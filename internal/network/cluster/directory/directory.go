@@ -10,7 +10,7 @@ type Member struct {
 	PubSub PubSub
 }
 
-// PubSub is what a member says about its part in clustered topics. It is blank for members of the previous release.
+// PubSub is what a member says about its part in clustered topics. It is blank in the records of releases that lacked it.
 type PubSub string
 
 const (
