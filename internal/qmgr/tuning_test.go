@@ -3,6 +3,7 @@ package qmgr
 import (
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -20,16 +21,16 @@ func testSeed() uint64 {
 
 func TestFastPathSwitchControlsHandoff(t *testing.T) {
 	bothWays(t, func(t *testing.T, tuning rigOption) {
-		r := newRig(t, tuning)
+		r, isPlain := newRig(t, tuning), strings.HasSuffix(t.Name(), "/plain")
 		r.define("QLOCAL", "Q")
 		getter := r.takes("Q", 100, 0)
 		defer getter.w.Cancel()
 		_, err := r.putBy("Q", "hello")
 		wantRC(t, err, 0)
-		if handedOff := len(getter.got) == 1; handedOff == r.opt.NoFastPaths {
+		if handedOff := len(getter.got) == 1; handedOff == isPlain {
 			t.Fatalf("handed off: %v", handedOff)
 		}
-		if r.opt.NoFastPaths {
+		if isPlain {
 			if body, _, _, err := getter.w.Resume(); string(body) != "hello" {
 				t.Fatalf("got %q, %v", body, err)
 			}
