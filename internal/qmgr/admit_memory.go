@@ -246,7 +246,7 @@ func (b backlogs) atAddress(qmName, qName string) bool {
 	if !b.m.Alarm.Refuses(anyPut) {
 		return false
 	}
-	t, rc := b.m.targetOf(&uow{dry: new(DryRun)}, qmName, qName, b.head, b.body) // so that no router counts it
+	t, rc := b.m.previewTarget(qmName, qName, b.head, b.body)
 	return rc == 0 && b.at(t.q)
 }
 

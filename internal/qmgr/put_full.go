@@ -74,7 +74,7 @@ func (m *Manager) refusingTransmissionQueue(qmName, qName string, head *msghead.
 	if !mover.Full(rc) {
 		return ""
 	}
-	t, unresolved := m.targetOf(&uow{dry: new(DryRun)}, qmName, qName, head, body) // so that no router counts it
+	t, unresolved := m.previewTarget(qmName, qName, head, body)
 	if unresolved != 0 || !t.remote() {
 		return ""
 	}

@@ -172,8 +172,7 @@ func (subs *Subscriptions) sendCurrentValues(b *behindSub) {
 
 // spaceFor returns how many current values the subscription's queue can take now.
 func (subs *Subscriptions) spaceFor(b *behindSub) (space int) {
-	resolver := subs.copier(&uow{dry: new(DryRun)}, currentCopy) // so that no router counts it
-	t, rc := resolver.destination(cfgOf(b.sub), nil)
+	t, rc := subs.previewDestination(cfgOf(b.sub), nil)
 	if rc != 0 || t.res != nil && t.res.putInhibited() {
 		return 0
 	}

@@ -32,14 +32,14 @@ func (u *uow) track(c *missed.Copy) *missed.Copy {
 	return c
 }
 
-// fallBehind tracks a copy of a subscription that need not be behind yet.
-func (subs *Subscriptions) fallBehind(u *uow, s *pubsub.Sub, topic string) *missed.Copy {
+// fallBehind begins to track a copy of a subscription that need not be behind yet. The caller must see that the copy is settled.
+func (subs *Subscriptions) fallBehind(s *pubsub.Sub, topic string) *missed.Copy {
 	for {
 		b := s.Owner.(*subState).behind.Load()
 		if b == nil {
 			b = subs.catchUp.add(s, missed.New(&subs.catchUp.budget))
 		}
-		tracked := u.track(b.Begin(topic))
+		tracked := b.Begin(topic)
 		if tracked != nil {
 			return tracked
 		}
@@ -62,7 +62,7 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 		return
 	}
 	if tracked == nil {
-		tracked = c.m.subs.fallBehind(c.u, s, p.topic)
+		tracked = c.u.track(c.m.subs.fallBehind(s, p.topic))
 	}
 	number := p.number
 	if number == 0 { // its commit will number it
@@ -93,21 +93,22 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 	if !found {
 		return nil
 	}
-	var u uow
-	resolver := subs.copier(&uow{dry: new(DryRun)}, currentCopy)
+	var copies []*missed.Copy
 	for _, s := range subs.tree.Match(nil, topic) {
 		cfg := cfgOf(s)
 		if cfg == nil || !getsRetained(s) || !cfg.keepCorrel && !cfg.inbox && cfg.correl != md.CorrelID {
 			continue
 		}
-		if t, rc := resolver.destination(cfg, body); rc == 0 && t.q == q {
-			subs.fallBehind(&u, s, topic).Retried(retain.Number(current), missed.StampOf(*md, body))
+		if t, rc := subs.previewDestination(cfg, body); rc == 0 && t.q == q {
+			tracked := subs.fallBehind(s, topic)
+			tracked.Retried(retain.Number(current), missed.StampOf(*md, body))
+			copies = append(copies, tracked)
 			if b := s.Owner.(*subState).behind.Load(); b != nil {
 				subs.markBehind(b, retain.Number(current))
 			}
 		}
 	}
-	return u.tracked
+	return copies
 }
 
 // topicOfCopy returns "" if the subscription's PSPROP has left the topic out of the properties.
@@ -123,8 +124,10 @@ func topicOfCopy(head *msghead.Head, body []byte) (topic string) {
 }
 
 // settleTracked is a step of settle.
-func (u *uow) settleTracked(committed bool) {
-	for _, c := range u.tracked {
+func (u *uow) settleTracked(committed bool) { settleCopies(u.tracked, committed) }
+
+func settleCopies(copies []*missed.Copy, committed bool) {
+	for _, c := range copies {
 		c.Settle(committed)
 	}
 }
@@ -134,14 +137,16 @@ func (p *putting) stageRetriedOrNew() mqi.RC {
 	if p.c.dry != nil || p.head.MD.PutApplType != mqi.MQAT_QMGR_PUBLISH {
 		return p.stageOnQueue()
 	}
-	retried := &uow{effects: effects{tracked: p.c.m.subs.trackRetriedCopy(p.to.queue, p.head, p.body)}}
-	defer retried.settleTracked(false)
-	if len(retried.tracked) > 0 {
-		p.by = nil // a handoff may have no unit of work
+	retried := p.c.m.subs.trackRetriedCopy(p.to.queue, p.head, p.body)
+	if len(retried) == 0 {
+		return p.stageOnQueue()
 	}
+	defer func() { settleCopies(retried, false) }() // unless the unit of work has taken them over
+
+	p.by = nil // a handoff may have no unit of work
 	rc := p.stageOnQueue()
-	if rc == 0 && len(retried.tracked) > 0 {
-		p.unit.tracked, retried.tracked = append(p.unit.tracked, retried.tracked...), nil
+	if rc == 0 {
+		p.unit.tracked, retried = append(p.unit.tracked, retried...), nil
 	}
 	return rc
 }
