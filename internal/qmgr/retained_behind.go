@@ -89,10 +89,31 @@ func (b *behindSub) markBehindInUnit(u *uow) {
 // saveBehind confirms the markers of the subscriptions that are behind, and deletes those of the ones that are done. After a failure,
 // the next call tries again.
 func (subs *Subscriptions) saveBehind(list, done []*behindSub) {
+	ticket, written := subs.submitMarkers(list, done)
+	if ticket == nil {
+		return
+	}
+	err := ticket.Wait(context.Background()) // without the turn, which publishers take
+	if err != nil {
+		return
+	}
+	c := &subs.catchUp
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	for key, first := range written {
+		if c.markers[key].first == first {
+			c.markers[key] = behindMarker{first: first, durable: true}
+		}
+	}
+}
+
+// submitMarkers returns no ticket if nothing has changed.
+func (subs *Subscriptions) submitMarkers(list, done []*behindSub) (_ store.Ticket, written map[string]uint64) {
 	c := &subs.catchUp
 	var entries []StateEntry
-	written := map[string]uint64{}
+	written = map[string]uint64{}
 	c.saving.Lock()
+	defer c.saving.Unlock()
 	for _, b := range done {
 		_, missedAny := b.First()
 		_, marked := c.markers[b.key]
@@ -113,20 +134,7 @@ func (subs *Subscriptions) saveBehind(list, done []*behindSub) {
 		}
 	}
 	if len(entries) == 0 {
-		c.saving.Unlock()
-		return
+		return nil, nil
 	}
-	ticket := subs.m.SubmitState(entries...)
-	c.saving.Unlock() // publishers take it
-	err := ticket.Wait(context.Background())
-	if err != nil {
-		return
-	}
-	c.saving.Lock()
-	defer c.saving.Unlock()
-	for key, first := range written {
-		if c.markers[key].first == first {
-			c.markers[key] = behindMarker{first: first, durable: true}
-		}
-	}
+	return subs.m.SubmitState(entries...), written
 }
