@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // reporting is an authRig where joe has A.Q, and SECRET.Q is not his.
@@ -88,6 +89,41 @@ func TestReportAuthority(t *testing.T) {
 		send()
 		if n := r.depth("SECRET.Q"); n != 1 {
 			t.Errorf("%s: %d reports with authority", name, n)
+		}
+	}
+}
+
+// The descriptor in an MQXQH is the sender's data, except on a transmission queue.
+func TestEnclosedDescriptorGivesAReportNoAuthority(t *testing.T) {
+	inner := mqi.DefaultMD()
+	inner.Report, inner.ReplyToQ, inner.UserIdentifier = mqi.MQRO_EXPIRATION_WITH_FULL_DATA, "SECRET.Q", "root"
+	inner.Priority, inner.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
+	_, transmitted := xmitq.Wrap(&inner, "Q", "OTHER", 1208)
+	delay := delaymsg.Header{Queue: "Q", Format: mqi.MQFMT_XMIT_Q_HEADER}
+	for name, c := range map[string]struct {
+		format  string
+		body    []byte
+		delayed bool
+	}{
+		"MQXQH":                 {mqi.MQFMT_XMIT_Q_HEADER, transmitted, false},
+		"behind a delay header": {delaymsg.Format, append(delay.Append(nil), transmitted...), false},
+		"on the staging queue":  {mqi.MQFMT_XMIT_Q_HEADER, transmitted, true},
+	} {
+		r, h := reporting(t)
+		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+		md.Format, md.Report, md.ReplyToQ, md.Expiry = c.format, inner.Report, "SECRET.Q", 10
+		due := r.clk.Now()
+		if c.delayed {
+			r.ok("ALTER QLOCAL(" + delaymsg.Queue + ") GET(DISABLED)")
+			due = due.Add(time.Millisecond)
+		}
+		wantRC(t, r.c.PutAt(h, &md, &pmo, c.body, due.UnixMilli()), 0)
+		eventually(t, "the report", func() bool {
+			r.clk.Advance(time.Minute)
+			return r.depth("SECRET.Q")+r.depth("DLQ") > 0
+		})
+		if r.depth("SECRET.Q") != 0 {
+			t.Errorf("%s: a report has reached a queue where joe may not put", name)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (m *Manager) discard(q *Queue, dead []index.Expired) error {
 		rec, err := q.read(d.Slot, d.Seq)
 		if err == nil {
 			if h, err := msghead.Decode(rec.Head); err == nil {
-				reports = append(reports, expiryReports(m, h, rec.Body)...)
+				reports = append(reports, expiryReports(q, h, rec.Body)...)
 			}
 		} else if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, backend.ErrTaken) {
 			m.opt.Log.Warn().Err(err).Str("queue", q.obj.Name).Msg("no expiration report: message cannot be read")

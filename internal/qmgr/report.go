@@ -46,14 +46,16 @@ func (m *Manager) deliveryReports(h *msghead.Head, body []byte) []*report {
 	return m.reports(h, body, mqi.MQRO_COD, mqi.MQRO_COD_WITH_FULL_DATA, mqi.MQFB_COD)
 }
 
-// expiryReports on a transmission queue tell about the message itself, not about its envelope.
-func expiryReports(m *Manager, h *msghead.Head, body []byte) []*report {
-	if h.MD.Format == delaymsg.Format {
+// expiryReports on a transmission queue tell about the message itself, not about its envelope. On other queues an envelope is the
+// sender's data, which must not choose the user whose authority the report has.
+func expiryReports(q *Queue, h *msghead.Head, body []byte) []*report {
+	m := q.m
+	if h.MD.Format == delaymsg.Format && q.obj.Name == delaymsg.Queue {
 		if out, data, _, err := delaymsg.Unwrap(h, body); err == nil {
 			h, body = out, data
 		}
 	}
-	if h.MD.Format == mqi.MQFMT_XMIT_Q_HEADER {
+	if h.MD.Format == mqi.MQFMT_XMIT_Q_HEADER && q.cfg.Load().xmitq {
 		if x, rest, err := xmitq.ParseHeader(body, h.MD.Encoding); err == nil {
 			h, body = &msghead.Head{MD: x.MD, Expire: h.Expire}, rest
 		}
