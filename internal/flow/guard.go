@@ -69,6 +69,9 @@ func (w *worker) checkDestination(d destination, md *mqi.MD, chosen bool) error 
 	if isSystemQueue(d.queue) || isSystemQueue(od.ResolvedQName) || isLocal && w.flow.engine.queueAttr(od.ResolvedQName, "USAGE") == "XMITQ" {
 		return fmt.Errorf("a message cannot direct a flow to %s, which is or leads to a system or transmission queue", d.queue)
 	}
+	if isLocal && w.flow.engine.qm.IsInitiationQueue(od.ResolvedQName) {
+		return fmt.Errorf("a message cannot direct a flow to %s, which is or leads to an initiation queue", d.queue)
+	}
 	if mark := replymark.For(d.queue); isLocal && (mark == w.inputIdentity || mark == md.ApplIdentityData) {
 		return fmt.Errorf("the request's sender has neither GET nor PUT authority on its reply queue %s; grant one, and send it again",
 			d.queue)

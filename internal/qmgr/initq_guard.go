@@ -25,6 +25,12 @@ func (t target) isInitiationQueue() bool {
 	return wasNamed && !t.remote() && len(m.localQueues(func(q *Queue) bool { return q.cfg.Load().watch.initq == name })) > 0
 }
 
+// IsInitiationQueue reports whether a name is that of a local initiation queue.
+func (m *Manager) IsInitiationQueue(name string) bool {
+	o := m.Lookup(ClassQueue, name)
+	return o != nil && o.Queue != nil && target{q: o.Queue}.isInitiationQueue()
+}
+
 // refuseInitiation logs that a message from a channel is kept off the target.
 func (t target) refuseInitiation(channel string) mqi.RC {
 	t.q.m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ9796W").Str("queue", t.q.obj.Name).Str("channel", channel).

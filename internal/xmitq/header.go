@@ -9,6 +9,9 @@ import (
 // native is how this queue manager writes its headers.
 const native = mqi.Verbatim(mqi.MQENC_NATIVE)
 
+// PubSubID begins every message of distributed publish/subscribe, whatever its format. The digit is the version.
+const PubSubID = "QPS1"
+
 // Header is what MQXQH says: where a message goes, and its descriptor. MD has the fields of version 2 too; they travel
 // in an MQMDE behind the header when they say anything.
 type Header = mqi.XQH

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -371,10 +372,17 @@ func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queu
 	if unchanged {
 		md, body = d.md, d.body
 	}
+	options := mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}
+	if r.action == deadForward && (r.fwdQ == "&REPLYQ" || r.fwdQM == "&REPLYQM") { // the sender has chosen the destination
+		body = partnermark.ApplyToReport(&md, body)
+		if md.ApplIdentityData != d.md.ApplIdentityData {
+			options.ContextOf = 0 // passing the context would drop the mark
+		}
+	}
 	to := mover.Destination{Queue: queue, QMgr: qmgr}
 	c := &resolvingPutter{conn: h.c}
 	rc = mover.Reason(h.batch.Try(ctx, func() error {
-		return mover.Put1(ctx, c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context})
+		return mover.Put1(ctx, c, to, md, body, options)
 	}))
 	return rc, unchanged && c.queue == h.base && c.qmgr == h.qmgr
 }

@@ -3,6 +3,8 @@
 //
 // The mark is in ApplIdentityData. As part of the identity context, it stays with a message on transmission and dead-letter queues, and
 // passes to its reports. So the check can be made where the message takes effect, whatever names and queue managers led there.
+// A publication from another queue manager has its descriptor inside an envelope, so every envelope is marked, and its reader passes
+// the mark to a publication that is a command or a trigger message.
 // The mark only removes authority, so forging it gains nothing.
 package partnermark
 
@@ -29,7 +31,7 @@ const (
 	xqhIdentityAt = xqhMDAt + 240
 )
 
-var xqhID = []byte("XQH ")
+var xqhID, envelopeID = []byte("XQH "), []byte(xmitq.PubSubID)
 
 // Channel returns the channel over which a marked message arrived.
 func Channel(md *mqi.MD) (name string, marked bool) {
@@ -39,7 +41,7 @@ func Channel(md *mqi.MD) (name string, marked bool) {
 // Explain gives the cause and remedy of a refusal.
 func Explain(channel string) string {
 	if channel == ofReport {
-		return "it is the data of a report, which never acts as a command or a trigger message"
+		return "it is the data of a report or of a returned dead letter, which never acts as a command or a trigger message"
 	}
 	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER, or whose user could not deliver it. To allow it, "+
 		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again",
@@ -56,14 +58,15 @@ func Apply(md *mqi.MD, body []byte, channel string) []byte {
 		return body
 	}
 	Set(md, channel)
-	if md.Format == mqi.MQFMT_ADMIN || md.Format == mqi.MQFMT_TRIGGER {
+	enclosesNothing := md.Format == mqi.MQFMT_ADMIN || md.Format == mqi.MQFMT_TRIGGER || bytes.HasPrefix(body, envelopeID)
+	if enclosesNothing && !bytes.HasPrefix(body, xqhID) {
 		return body
 	}
 	return markEnclosed(body, md.ApplIdentityData)
 }
 
-// ApplyToReport is Apply for a report, whose data, destination and user the sender of the original message chose. A mark that
-// names a channel stays.
+// ApplyToReport is Apply for a report or a returned dead letter, whose data, destination and user the sender of the original
+// message chose. A mark that names a channel stays.
 func ApplyToReport(md *mqi.MD, body []byte) []byte {
 	channel, marked := Channel(md)
 	if !marked {
@@ -77,9 +80,13 @@ func mayInstruct(md mqi.MD, data []byte) bool {
 	for range maxHeaders {
 		var err error
 		coding := mqi.Coding{Encoding: md.Encoding, CCSID: mqi.OrDefaultCCSID(md.CodedCharSetID)}
-		switch md.Format {
-		case mqi.MQFMT_TRIGGER:
+		if md.Format == mqi.MQFMT_TRIGGER || bytes.HasPrefix(data, envelopeID) {
 			return true
+		}
+		if bytes.HasPrefix(data, xqhID) {
+			md.Format = mqi.MQFMT_XMIT_Q_HEADER // not every reader of a transmission queue checks the format
+		}
+		switch md.Format {
 		case mqi.MQFMT_ADMIN:
 			return isCommand(data)
 		case mqi.MQFMT_DEAD_LETTER_HEADER:
@@ -100,10 +107,7 @@ func mayInstruct(md mqi.MD, data []byte) bool {
 			h, data, err = mqi.ParseRFH2(data, coding)
 			follow(&md, h.Format, h.Encoding, h.CodedCharSetID)
 		default:
-			if !bytes.HasPrefix(data, xqhID) {
-				return false
-			}
-			md.Format = mqi.MQFMT_XMIT_Q_HEADER // not every reader of a transmission queue checks the format
+			return false
 		}
 		if err != nil {
 			return true

@@ -62,6 +62,10 @@ func TestOnlyCommandsAndTriggerMessagesAreMarked(t *testing.T) {
 		"command with properties": {command.behindRFH2(t), 1},
 		"transmitted twice":       {command.transmitted().dead().transmitted(), 3},
 		"undeclared MQXQH":        {command.transmitted().as("").behindRFH2(t), 2},
+		"MQXQH as a response":     {command.transmitted().as(mqi.MQFMT_ADMIN), 2},
+		"MQXQH as a trigger":      {command.transmitted().as(mqi.MQFMT_TRIGGER), 2},
+		"envelope":                {newMessage("", "QPS1"+string(text.transmitted().body)), 1},
+		"transmitted envelope":    {newMessage(mqi.MQFMT_ADMIN, "QPS1").transmitted(), 2},
 		"unreadable":              {command.transmitted().as(mqi.MQFMT_DEAD_LETTER_HEADER), 2},
 	} {
 		before := bytes.Clone(c.body)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/channel/lookonly"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
@@ -95,6 +96,9 @@ func (e *Engine) addStalled(hop *route.Hop) {
 func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool, own *qmgr.Conn, put func(xmitq.Header, []byte) mqi.RC) error {
 	t, err := route.Decode(m.Body)
 	if err != nil {
+		if r.user.NoMCAUser || !r.user.Admin {
+			m.Body = partnermark.Apply(&m.MD, m.Body, r.name) // an administrator may retry it
+		}
 		return r.deadLetter(ctx, m, mqi.MQRC_FORMAT_ERROR, fast)
 	}
 	od, options := r.openArguments(m)

@@ -125,6 +125,7 @@ func (u *publicationWork) receive(ctx context.Context, d delivery) error {
 	if err != nil {
 		return malformed(err)
 	}
+	content.InheritMark(d.md)
 	if err := e.checkHold(ctx, d.Message); err != nil { // step 1
 		return err
 	}

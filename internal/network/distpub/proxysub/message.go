@@ -11,10 +11,11 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 const (
-	magic     = "QPS1"    // begins every message; the digit is the format version
+	magic     = xmitq.PubSubID
 	maxHeader = 512 << 10 // bytes of JSON
 	maxPath   = 255       // queue managers that one publication passes
 )

@@ -52,7 +52,11 @@ func nextReply(t *testing.T, a *testnet.Node) (text string) {
 }
 
 func retryDeadLetters(t *testing.T, n *testnet.Node) {
-	request, err := http.NewRequest(http.MethodPost, "http://qm/qmgrd/messages/retry?queue=DLQ", strings.NewReader(`{"all":true}`))
+	administer(t, n, "/qmgrd/messages/retry?queue=DLQ", `{"all":true}`)
+}
+
+func administer(t *testing.T, n *testnet.Node, path, body string) {
+	request, err := http.NewRequest(http.MethodPost, "http://qm"+path, strings.NewReader(body))
 	must(t, err)
 	request.Header.Set("ibm-mq-rest-csrf-token", "x")
 	response, err := n.HTTP().Do(request)
@@ -67,7 +71,7 @@ func TestPartnerWithoutIdentityCannotAdminister(t *testing.T) {
 		a, b := defaultPartners(t)
 		c := start(t, "C")
 		connectBoth(b, c)
-		b.MQSC("DEFINE QALIAS(ALIAS) TARGET(%s)", commandQueue)
+		b.MQSC("DEFINE QALIAS(ALIAS) TARGET(%s)\nDEFINE QLOCAL(PARKED)\nDEFINE QLOCAL(MOVED)", commandQueue)
 		c.MQSC("ALTER CHANNEL(B.C) CHLTYPE(RCVR) MCAUSER('mqm')\nDEFINE QREMOTE(A) RQMNAME(A) XMITQ(B)")
 		const change = "ALTER QMGR DESCR(CHANGED)"
 		for name, send := range map[string]func(*mq.Message){
@@ -92,6 +96,12 @@ func TestPartnerWithoutIdentityCannotAdminister(t *testing.T) {
 				b.MQSC("DEFINE QALIAS(LATER) TARGET(%s)", commandQueue)
 				retryDeadLetters(t, b)
 				b.MQSC("DELETE QALIAS(LATER)")
+			},
+			"moved by MOVE QLOCAL and qmgrd messages move": func(m *mq.Message) {
+				putRemote(a, "PARKED", "B", m)
+				b.WaitDepth("PARKED", 1)
+				b.MQSC("MOVE QLOCAL(PARKED) TOQLOCAL(MOVED)")
+				administer(t, b, "/qmgrd/messages/move?queue=MOVED", `{"all":true,"to":"ALIAS"}`)
 			},
 		} {
 			t.Log(name)
@@ -179,6 +189,26 @@ func TestSubscriptionKeepsThePartnersMark(t *testing.T) {
 		putRemote(a, "ALIAS", "B", m)
 		b.WaitLog("AMQ9796W", "initiation queue START")
 		if started := b.Depth("START"); started != 0 {
+			t.Errorf("%d messages are on the initiation queue", started)
+		}
+	})
+}
+
+func TestPublicationFromAHierarchyKeepsThePartnersMark(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		top, _, low := threeLevels(t)
+		low.MQSC("ALTER CHANNEL(MID.LOW) CHLTYPE(RCVR) MCAUSER('mqm')")
+		low.Restart()
+		top.Put("NEWS", "ordinary")
+		if m := low.Get("IN"); m.ApplIdentity != "" {
+			t.Errorf("an ordinary publication has ApplIdentityData %q", m.ApplIdentity)
+		}
+		low.MQSC("DEFINE QLOCAL(WORK) INITQ(IN)")
+		m := mq.NewText("TM  ")
+		m.Format = mqi.MQFMT_TRIGGER
+		top.PutMessage("NEWS", m)
+		low.WaitLog("AMQ9796W", "initiation queue IN", "TOP.MID")
+		if started := low.Depth("IN"); started != 0 {
 			t.Errorf("%d messages are on the initiation queue", started)
 		}
 	})

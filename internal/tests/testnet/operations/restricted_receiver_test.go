@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/network/inquiry"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -83,5 +84,74 @@ func TestPartnerThatMayLookChangesNothing(t *testing.T) {
 		wantTexts(t, nextReply(t, a), "AMQ8135E")
 		wantTexts(t, nextReply(t, a), "AMQ8135E")
 		wantTexts(t, b.MQSC("DISPLAY QMGR DESCR"), "!CHANGED")
+	})
+}
+
+// A partner that fills its own queue chooses both the data and the reply queue of a dead letter.
+func TestDeadLetterThatIsReturnedToItsSenderIsNoCommand(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := defaultPartners(t)
+		b.MQSC("DEFINE QLOCAL(ORDERS) MAXDEPTH(0)\nALTER CHANNEL(A.B) CHLTYPE(RCVR) MRRTY(0)\n" +
+			"SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('partner') AUTHADD(PUT,SETALL)")
+		restrict(b, "A.B")
+		command := escapeCommand(t, "ALTER QMGR DESCR(CHANGED)")
+		command.Type, command.ReplyTo, command.ReplyToQMgr = mq.Datagram, commandQueue, "B"
+		order := mq.NewText("order")
+		order.ReplyTo, order.ReplyToQMgr = "REPLIES", "A"
+		putRemote(a, "ORDERS", "B", command)
+		putRemote(a, "ORDERS", "B", order)
+		b.WaitDepth("DLQ", 2)
+		administer(t, b, "/qmgrd/deadletters", "WAIT(NO)\nACTION(FWD) FWDQ(&REPLYQ) FWDQM(&REPLYQM) HEADER(NO)\n")
+		if m := a.Get("REPLIES"); string(m.Body) != "order" || m.ApplIdentity != "" {
+			t.Errorf("the order has come back as %+v", m)
+		}
+		b.WaitLog("AMQ9796W", "ALTER QMGR is refused")
+		wantTexts(t, b.MQSC("DISPLAY QMGR DESCR"), "!CHANGED")
+	})
+}
+
+// Not every reader of a transmission queue checks the format.
+func TestMalformedTraceLeavesAMarkedDeadLetter(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := defaultPartners(t)
+		send := func() {
+			md, m := mqi.DefaultMD(), escapeCommand(t, "ALTER QMGR DESCR(CHANGED)")
+			md.Format, md.UserIdentifier = m.Format, "mqm"
+			_, header := xmitq.Wrap(&md, commandQueue, "C", 1208)
+			m.Format, m.Body = route.Format, append(header, m.Body...)
+			putRemote(a, "SYSTEM.CLUSTER.TRANSMIT.QUEUE", "B", m)
+			wantTexts(t, string(b.Get("DLQ").Body), "NOMCAUSER:A.B")
+		}
+		send()
+		restrict(b, "A.B")
+		send()
+	})
+}
+
+func TestFlowDoesNotReplyToAnInitiationQueue(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := defaultPartners(t)
+		b.MQSC("SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('partner') AUTHADD(PUT,SETALL)")
+		restrict(b, "A.B")
+		b.MQSC(`DEFINE QLOCAL(START)
+DEFINE QLOCAL(WORK) INITQ(START)
+DEFINE QALIAS(ALIAS) TARGET(START)
+DEFINE QLOCAL(REFUSED)
+DEFINE QLOCAL(ORDERS) BOQNAME(REFUSED) BOTHRESH(1)
+DEFINE FLOW(F)
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(ORDERS)
+DEFINE FNODE(OUT) FLOW(F) NTYPE(MQREPLY)
+DEFINE FWIRE(F) FROM(IN) TO(OUT)
+START FLOW(F)`)
+		for _, to := range [][2]string{{"START", "B"}, {"ALIAS", "B"}, {"REPLIES", "A"}} {
+			m := mq.NewText("TM  ")
+			m.Format, m.ReplyTo, m.ReplyToQMgr = mqi.MQFMT_TRIGGER, to[0], to[1]
+			putRemote(a, "ORDERS", "B", m)
+		}
+		a.WaitDepth("REPLIES", 1)
+		if started := b.Depth("START"); started != 0 {
+			t.Fatalf("%d messages are on the initiation queue; the first has the format %s", started, b.Get("START").Format)
+		}
+		b.WaitDepth("REFUSED", 2)
 	})
 }
