@@ -199,11 +199,13 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
 	}
-	if err := m.subs.loadBehind(); err != nil {
+	markers, err := m.subs.readMarkers()
+	if err != nil {
 		m.cancel()
 		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
 	}
 	m.subs.restoreRetained()
+	m.subs.restoreBehind(markers)
 	return nil
 }
 

@@ -3,7 +3,9 @@ package qmgr
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -15,37 +17,57 @@ import (
 // behindPrefix and a SUBID are a marker's key in store.TableMeta.
 const behindPrefix = "sub-behind/"
 
+// inUnitSuffix follows that key in a second marker; see markBehindInUnit.
+const inUnitSuffix = "/all"
+
 // behindMarker is what has been submitted for a subscription.
 type behindMarker struct {
 	first   uint64 // the lowest number of a retained publication that it may have missed
 	durable bool   // known to be
 }
 
-func (b *behindSub) markerEntry(first uint64) StateEntry {
-	return StateEntry{store.TableMeta, []byte(b.key), binary.BigEndian.AppendUint64(nil, first)}
+func markerEntry(key string, first uint64) StateEntry {
+	return StateEntry{store.TableMeta, []byte(key), binary.BigEndian.AppendUint64(nil, first)}
 }
 
-// loadBehind follows the load of the subscriptions, the retained publications and the prepared units of work.
-func (subs *Subscriptions) loadBehind() error {
-	c := &subs.catchUp
-	var stale []StateEntry
+// readMarkers returns the stored markers by their keys.
+func (subs *Subscriptions) readMarkers() (map[string]uint64, error) {
+	stored := map[string]uint64{}
 	err := subs.m.RangeState(store.TableMeta, []byte(behindPrefix), func(key, value []byte) error {
-		o := subs.m.catalog.BySubID(string(key[len(behindPrefix):]))
-		if o == nil || o.sub.Load() == nil || len(value) != 8 {
-			stale = append(stale, StateEntry{Table: store.TableMeta, Key: slices.Clone(key)})
-			return nil
+		stored[string(key)] = 0
+		if len(value) == 8 {
+			stored[string(key)] = binary.BigEndian.Uint64(value)
 		}
-		stored := binary.BigEndian.Uint64(value)
-		first := min(stored, subs.retain.Last()+1) // the numbers of nonpersistent publications can be used again
-		b := c.add(o.sub.Load(), missed.Restored(&c.budget, first))
-		c.markers[b.key] = behindMarker{first: first, durable: first == stored}
-		subs.trackPrepared(b, first)
 		return nil
 	})
+	return stored, err
+}
+
+// restoreBehind follows the load of the subscriptions, the prepared units of work and all retained publications.
+func (subs *Subscriptions) restoreBehind(stored map[string]uint64) {
+	c := &subs.catchUp
+	var stale []StateEntry
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		ordinaryKey, inUnit := strings.CutSuffix(key, inUnitSuffix)
+		if _, both := stored[key+inUnitSuffix]; both && !inUnit {
+			continue
+		}
+		o := subs.m.catalog.BySubID(ordinaryKey[len(behindPrefix):])
+		if o == nil || o.sub.Load() == nil {
+			stale = append(stale, StateEntry{Table: store.TableMeta, Key: []byte(key)})
+			stale = append(stale, StateEntry{Table: store.TableMeta, Key: []byte(ordinaryKey)})
+			continue
+		}
+		first := min(stored[key], subs.retain.Last()+1) // the numbers of nonpersistent publications can be used again
+		b := c.add(o.sub.Load(), missed.Restored(&c.budget, first))
+		b.markedInUnit.Store(inUnit)
+		c.markers[b.key] = behindMarker{first: first, durable: first == stored[b.key]}
+		subs.trackPrepared(b, first)
+	}
 	if len(stale) > 0 {
 		_ = subs.m.SubmitState(stale...).Wait(context.Background()) // the next start tries again
 	}
-	return err
+	subs.saveBehind(c.all(), nil) // before a lower number is used again
 }
 
 // trackPrepared assumes that the subscription's queue has refused the retained publications that an earlier run has prepared.
@@ -74,20 +96,21 @@ func (subs *Subscriptions) markBehind(b *behindSub, number uint64) {
 	defer c.saving.Unlock()
 	if marker, found := c.markers[b.key]; !found || number < marker.first {
 		c.markers[b.key] = behindMarker{first: number}
-		subs.m.SubmitState(b.markerEntry(number)) // saveBehind confirms it
+		subs.m.SubmitState(markerEntry(b.key, number)) // saveBehind confirms it
 	}
 }
 
 // markBehindInUnit is markBehind for a unit of work that is being written, when nothing else may wait for room in the store.
-// It cannot consult the marker that it replaces, so it covers all numbers.
+// It cannot take the turn that orders the writes of a marker, so it writes a second one, which covers all numbers.
 func (b *behindSub) markBehindInUnit(u *uow) {
 	if b.key != "" {
-		b.markerEntry(1).addTo(&u.tx)
+		b.markedInUnit.Store(true)
+		markerEntry(b.key+inUnitSuffix, 1).addTo(&u.tx)
 	}
 }
 
-// saveBehind confirms the markers of the subscriptions that are behind, and deletes those of the ones that are done. After a failure,
-// the next call tries again.
+// saveBehind confirms the markers of the subscriptions that are behind, and deletes those of the ones that are done. The next call
+// repeats a confirmation that has failed. A marker that could not be deleted stays until the next start.
 func (subs *Subscriptions) saveBehind(list, done []*behindSub) {
 	ticket, written := subs.submitMarkers(list, done)
 	if ticket == nil {
@@ -115,6 +138,9 @@ func (subs *Subscriptions) submitMarkers(list, done []*behindSub) (_ store.Ticke
 	c.saving.Lock()
 	defer c.saving.Unlock()
 	for _, b := range done {
+		if b.markedInUnit.Load() {
+			entries = append(entries, StateEntry{Table: store.TableMeta, Key: []byte(b.key + inUnitSuffix)})
+		}
 		_, missedAny := b.First()
 		_, marked := c.markers[b.key]
 		if b.key != "" && (missedAny || marked) && b.sub.Owner.(*subState).behind.Load() == nil { // otherwise it is behind again
@@ -129,7 +155,7 @@ func (subs *Subscriptions) submitMarkers(list, done []*behindSub) (_ store.Ticke
 			first = min(first, marker.first)
 		}
 		if b.key != "" && (missedAny || marked) && marker != (behindMarker{first: first, durable: true}) {
-			entries = append(entries, b.markerEntry(first))
+			entries = append(entries, markerEntry(b.key, first))
 			c.markers[b.key], written[b.key] = behindMarker{first: first}, first
 		}
 	}

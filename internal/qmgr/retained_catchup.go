@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -42,6 +43,8 @@ type behindSub struct {
 	*missed.Topics
 	sub *pubsub.Sub
 	key string // of its marker in the store; empty unless the subscription is durable
+
+	markedInUnit atomic.Bool
 
 	// Only runCatchUp uses these.
 	tracked    store.Seq // the queue's messages from this one on were put since the subscription has been behind; 0 until it is known

@@ -254,6 +254,15 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.expect("6")
 			return r
 		},
+		"a restart that keeps nonpersistent values": func(t *testing.T) till {
+			r := newTill(t, "ALTER QLOCAL("+RetainedQueue+") NPMCLASS(HIGH)", "ALTER QLOCAL(TILL) NPMCLASS(HIGH)")
+			r.retain("p/b", "1")
+			r.retain("p/a", "2 3 4 5")
+			r.restart(store.Immediate)
+			r.expect("1 2 3 4")
+			r.expect("5")
+			return r
+		},
 		"a crash": func(t *testing.T) till {
 			r := newTill(t, withDeadQ)
 			r.retain("p/b", "1", persistent)
