@@ -78,7 +78,7 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	defer sent.Close()
 	request := adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr), Query: query,
 		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(sent)),
-		IfBroken: "commands without a reply may have run"}
+		IfBroken: "commands without a reply may have run", EndsEarly: o.StopOnError}
 	if _, whole := in.(*strings.Reader); whole && d.context != "" {
 		if err := sendWhole(&request); err != nil {
 			return mqsc.Result{}, err

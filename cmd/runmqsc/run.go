@@ -313,7 +313,10 @@ func (s *session) piped(ctx context.Context) int {
 	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
 		return s.script(ctx, s.withSources(mqsc.UntilEnd(in.text), in.file), o)
 	})
-	if err != nil {
+	switch {
+	case errors.Is(err, errCannotStop):
+		return s.refuse(err.Error())
+	case err != nil:
 		return s.broken(err)
 	}
 	return res.ExitCode()

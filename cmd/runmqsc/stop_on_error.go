@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
+
+var errCannotStop = errors.New("does not support --stop-on-error; upgrade it, or connect with -c")
 
 // checkCanStop sends an empty script first, because a queue manager that does not know the option would run all commands.
 func (d *door) checkCanStop(ctx context.Context) error {
@@ -26,7 +29,7 @@ func (d *door) checkCanStop(ctx context.Context) error {
 		return because(ctx, err)
 	}
 	if resp.Trailer.Get(mqsc.TrailerStoppedAt) == "" {
-		return fmt.Errorf("queue manager %s does not support --stop-on-error; upgrade it, or connect with -c", d.qmgr)
+		return fmt.Errorf("queue manager %s %w", d.qmgr, errCannotStop)
 	}
 	return nil
 }

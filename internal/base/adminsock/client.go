@@ -70,6 +70,8 @@ type Request struct {
 	// Close ends the connection with the response. Set it if the reply may begin before the end of a Body of known length;
 	// a Body of unknown length implies it. See streamed.
 	Close bool
+	// EndsEarly says that the server may complete its reply and close the connection before the end of a Body of unknown length.
+	EndsEarly bool
 	// IfBroken says what became of a request other than GET whose link to an HTTPS port broke. By default, a change may have been made.
 	IfBroken string
 }
@@ -94,6 +96,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	}
 	if c.User != "" {
 		req.SetBasicAuth(c.User, c.Password)
+	}
+	if r.EndsEarly { // on the HTTPS port, piecewise sees to that
+		req = awaitingReply(req)
 	}
 	return c.http.Do(streamed(req))
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/base/ctxio"
@@ -20,11 +21,13 @@ type watchedConn struct {
 	net.Conn
 	open   context.Context
 	cancel context.CancelCauseFunc
+
+	awaitsReply atomic.Bool // see awaitingReply
 }
 
 func watch(conn net.Conn) *watchedConn {
 	open, cancel := context.WithCancelCause(context.Background())
-	return &watchedConn{conn, open, cancel}
+	return &watchedConn{Conn: conn, open: open, cancel: cancel}
 }
 
 func (c *watchedConn) Close() error {
@@ -45,6 +48,9 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 
 func (c *watchedConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
+	if err != nil && c.awaitsReply.Load() {
+		<-c.open.Done()
+	}
 	return n, c.explain(err)
 }
 
@@ -61,6 +67,14 @@ func watched(conn net.Conn) *watchedConn {
 		return watched(secure.NetConn())
 	}
 	return conn.(*watchedConn)
+}
+
+// awaitingReply delays the failure of a request's write until the reader has closed the connection. Otherwise net/http would close it
+// at once, with the end of the reply unread.
+func awaitingReply(req *http.Request) *http.Request {
+	return req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		watched(got.Conn).awaitsReply.Store(true)
+	}}))
 }
 
 // streamed prepares a request whose body may wait for input. The body ends with the connection, because net/http reports a

@@ -101,9 +101,10 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 		s.log.Warn().Err(err).Int("commands", res.Commands).Msg("a script was truncated")
 		panic(http.ErrAbortHandler)
 	}
-	if res.StoppedAt == 0 {
+	switch {
+	case res.StoppedAt == 0: // otherwise its flows stay unfinished
 		finished()
-	} else { // its flows stay unfinished; closing the connection with unread input could lose the report
+	case r.ContentLength > 0: // closing the connection with unread input could lose the report; a stream may never end
 		_, _ = io.Copy(io.Discard, script)
 	}
 	res.SetTrailers(h.Set)
