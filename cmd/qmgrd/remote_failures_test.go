@@ -112,6 +112,7 @@ func TestLostReplySaysWhatMayHaveChanged(t *testing.T) {
 			"qmgrd put @%s Q":                 "the change may have been made",
 			"qmgrd publish @%s topic":         "the change may have been made",
 			"qmgrd flow deploy @%s flow.mqsc": "the change may have been made",
+			"qmgrd apply @%s flow.mqsc":       "apply again to finish it, or undo it with: qmgrd changes",
 			"qmgrd dlqhandler @%s":            "the change may have been made",
 			"qmgrd get @%s Q":                 "only messages that were printed have been removed",
 			"qmgrd browse @%s Q":              "nothing was changed",

@@ -63,6 +63,9 @@ func Exit(code int) error {
 
 // Interrupted reports whether the queue manager went away during a request.
 func Interrupted(err error) bool {
+	if link, ok := errors.AsType[*adminsock.LinkError](err); ok {
+		return link.Outcome != ""
+	}
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
