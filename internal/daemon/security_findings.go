@@ -57,11 +57,7 @@ func (s *security) connAuthFindings() (list []diagnosis.Finding) {
 	for _, text := range directory {
 		list = append(list, s.managerFinding(ctl.DirectoryStatus() == "ERROR", diagnosis.DirectoryUnavailable, text))
 	}
-	var defined *objdef.Def
-	var unusable error
-	if name := s.qm.QmgrDef().Get("CONNAUTH"); !objdef.Blank(name) {
-		defined, unusable = ctl.ConnAuthObject(name)
-	}
+	defined, unusable := s.definedConnAuth()
 	switch broken := ctl.ConnAuth().Broken; {
 	case broken != "" && len(directory) > 0: // that says the same
 	case broken != "":
@@ -74,6 +70,24 @@ func (s *security) connAuthFindings() (list []diagnosis.Finding) {
 		list = append(list, s.managerFinding(false, diagnosis.NotInEffect, audit.PendingConnAuth+"; run "+refreshConnAuth))
 	}
 	return list
+}
+
+// definedConnAuth returns the object that CONNAUTH names, or nil.
+func (s *security) definedConnAuth() (*objdef.Def, error) {
+	name := s.qm.QmgrDef().Get("CONNAUTH")
+	if objdef.Blank(name) {
+		return nil, nil
+	}
+	return s.qm.Access().ConnAuthObject(name)
+}
+
+// awaitsRefresh is apply.Service.AwaitsRefresh.
+func (s *security) awaitsRefresh(securityType string) bool {
+	if securityType == "SSL" {
+		return len(s.pendingKeyFindings()) > 0
+	}
+	defined, unusable := s.definedConnAuth()
+	return unusable == nil && !audit.SameConnAuth(defined, s.qm.Access().LoadedAuthInfo())
 }
 
 // keyCheck caches the comparison of the key repository with the keys in use, because opening a key store is expensive.

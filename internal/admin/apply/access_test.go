@@ -99,3 +99,16 @@ SET CHLAUTH(IN) TYPE(ADDRESSMAP) ADDRESS('*') MCAUSER('%[1]s')`
 	n.MQSC(script, "old")
 	mustBeRefused(t, n, fmt.Sprintf(script, "new"), false, "in every order")
 }
+
+func TestBlockListsAreJoinedIfNoOtherOrderIsSafe(t *testing.T) {
+	n := start(t)
+	n.MQSC("ALTER QMGR CHLAUTH(ENABLED); DEFINE CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('w')")
+	base := export(n)
+	const rules = `SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('%s') ACTION(REPLACE)
+SET CHLAUTH(IN) TYPE(ADDRESSMAP) ADDRESS('*') MCAUSER('%s')`
+	n.MQSC(rules, "10.1.*", "u")
+	text := mustApply(t, n, base+fmt.Sprintf(rules, "10.2.*", "v"), false)
+	if !regexp.MustCompile(`ADDRLIST\('10.1.\*','10.2.\*'\).*\n.*MCAUSER\('v'\).*\n.*ADDRLIST\('10.2.\*'\)`).MatchString(text) {
+		t.Error(text)
+	}
+}

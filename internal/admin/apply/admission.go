@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -47,6 +48,7 @@ type move struct {
 	copy    func(to, from *gates)
 	profile string      // of the channels that it concerns
 	rules   []auth.Rule // if set, it concerns only the callers that they match
+	via     *move       // if set, a state between its commands
 	run     func()
 	eager   bool // it restricts by its nature, so it comes first even if it refuses no caller yet
 }
@@ -128,12 +130,16 @@ func (a *admission) addChannels() {
 	}
 	for _, c := range a.byClass[objdef.ClassChannel] {
 		both := changes[c.Name]
-		if c != both[len(both)-1] || entranceOf(c.target) == a.now.channels[c.Name] {
+		if c != both[len(both)-1] {
+			continue
+		}
+		via := a.viaGroup(both[0], entranceOf(c.target))
+		if via == nil && entranceOf(c.target) == a.now.channels[c.Name] {
 			continue
 		}
 		a.after.channels[c.Name] = entranceOf(c.target)
 		a.owns[both[0]], a.owns[c] = true, true
-		a.pending = append(a.pending, &move{change: c, profile: c.Name,
+		a.pending = append(a.pending, &move{change: c, profile: c.Name, via: via,
 			copy: func(to, from *gates) { to.channels[c.Name] = from.channels[c.Name] },
 			run: func() {
 				for _, c := range both {
@@ -141,6 +147,20 @@ func (a *admission) addChannels() {
 				}
 			}})
 	}
+}
+
+// viaGroup returns the state in which a group's new definition has overwritten this member's copy, or nil if that is no new state.
+func (a *admission) viaGroup(c *change, final entrance) *move {
+	between := entranceOf(c.target)
+	if !c.group || c.target == nil || between == final || between == a.now.channels[c.Name] {
+		return nil
+	}
+	return &move{profile: c.Name, copy: func(to, from *gates) {
+		to.channels[c.Name] = from.channels[c.Name]
+		if from == a.after {
+			to.channels[c.Name] = between
+		}
+	}}
 }
 
 // addFutureChannels gives each changed rule a channel to act on, because a receiver can be defined automatically at any time.
@@ -173,7 +193,12 @@ func (a *admission) addQueueManager() {
 	for _, c := range changes {
 		a.after.connAuth, a.owns[c] = connAuthOf(name, c.target), true
 	}
-	if old == name && len(changes) == 0 {
+	stale := a.AwaitsRefresh("CONNAUTH")
+	if stale {
+		a.now.connAuth = connAuthOf(a.manager.Access().ConnAuth().Name, a.manager.Access().LoadedAuthInfo())
+	}
+	if old == name && len(changes) == 0 && !(stale && a.setsConnAuth) {
+		a.after.connAuth = a.now.connAuth
 		return
 	}
 	cause := cmp.Or(cmp.Or(changes...), manager)
@@ -210,10 +235,35 @@ func (a *admission) stillRestricts() bool {
 
 // finish makes all moves that remain.
 func (a *admission) finish() {
-	for _, m := range takeSafely(a.pending, a.effectOf, a.take) {
+	stuck := takeSafely(a.pending, a.effectOf, a.take)
+	for _, m := range stuck {
+		a.blockBothLists(m.change)
+	}
+	for _, m := range takeSafely(stuck, a.effectOf, a.take) {
 		a.refuse(m.change, noSafeOrder)
 	}
 	a.pending = nil
+}
+
+// blockBothLists adds the new entries of a BLOCKADDR or BLOCKUSER rule, so that the old ones can be removed later.
+func (a *admission) blockBothLists(c *change) {
+	if c.Class != objdef.ClassChlauth || c.live == nil || c.target == nil || c.live.Yes("WARN") || c.target.Yes("WARN") {
+		return
+	}
+	keyword := objdef.ChlauthTypes[c.target.Get("TYPE")].List
+	if keyword == "" {
+		return
+	}
+	entries := objdef.Items(c.live.Get(keyword))
+	for _, entry := range objdef.Items(c.target.Get(keyword)) {
+		if !slices.Contains(entries, entry) {
+			entries = append(entries, entry)
+		}
+	}
+	both := c.live.Clone()
+	both.Set(keyword, strings.Join(entries, attr.ListSep))
+	a.reach(c, both)
+	a.now.rules[c.Name] = ruleOf(both)
 }
 
 func (a *admission) take(m *move) {
@@ -222,6 +272,10 @@ func (a *admission) take(m *move) {
 }
 
 func (a *admission) effectOf(m *move) (e effect) {
+	if m.via != nil {
+		between := a.effectOf(m.via)
+		e.gives, e.oversteps = between.gives, between.oversteps
+	}
 	a.eachCaller(m, func(now, next, after verdict) {
 		e.gives = e.gives || !next.within(now)
 		e.takes = e.takes || !now.within(next) && !now.within(after)

@@ -11,12 +11,14 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -48,8 +50,10 @@ func application(id string) string { return "apply " + id }
 type Caller struct {
 	Identity auth.Identity
 	Executor mqsc.Executor
-	// Deploy runs a script as qmgrd flow deploy does, or only checks it. Unless there are failures, the flows have changed.
-	Deploy func(ctx context.Context, script string, onlyCheck bool) (failures, warnings []string)
+	// Deploy runs a script as qmgrd flow deploy does. Unless there are failures, the flows have changed.
+	Deploy func(ctx context.Context, script string) (failures, warnings []string)
+	// CheckDeploy returns the failures that Deploy would have after some commands.
+	CheckDeploy func(ctx context.Context, after []*attr.Command, script string) []string
 }
 
 // Service runs one apply at a time.
@@ -58,6 +62,8 @@ type Service struct {
 	StartUp func() ([]diff.Script, error)
 	// FlowRuns reports whether a flow is running.
 	FlowRuns func(name string) bool
+	// AwaitsRefresh reports whether the settings of a TYPE of REFRESH SECURITY, SSL or CONNAUTH, are not in effect.
+	AwaitsRefresh func(securityType string) bool
 	// ActiveSince is when this instance of a replicated queue manager became active. Otherwise it is zero.
 	ActiveSince time.Time
 
@@ -68,7 +74,7 @@ type Service struct {
 
 // New returns the service of a queue manager.
 func New(m *qmgr.Manager, diffs *diff.Service) *Service {
-	return &Service{manager: m, diffs: diffs, turn: make(chan struct{}, 1)}
+	return &Service{AwaitsRefresh: func(string) bool { return false }, manager: m, diffs: diffs, turn: make(chan struct{}, 1)}
 }
 
 func (r *Request) check() error {
@@ -98,6 +104,7 @@ func (s *Service) Apply(ctx context.Context, caller Caller, request Request) (*R
 		return nil, ctx.Err()
 	}
 	report := newReport(s.manager.Name())
+	report.Group = strings.TrimSpace(s.manager.QmgrDef().Get("QSGNAME"))
 	var steps []*step
 	err := s.diffs.InTurn(ctx, func() error {
 		g, err := s.goalOf(ctx, caller.Identity, request, report)
@@ -113,7 +120,10 @@ func (s *Service) Apply(ctx context.Context, caller Caller, request Request) (*R
 	if !report.Failed() && caller.Identity.Admin {
 		checkDeployment(ctx, caller, steps, report)
 	}
-	if request.Mode == Run && !report.Failed() && ctx.Err() == nil {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if request.Mode == Run && !report.Failed() {
 		actor := changelog.ActorOf(ctx)
 		actor.Application = application(request.ID)
 		// A caller that goes away must not leave half of the plan.

@@ -2,10 +2,12 @@ package apply_test
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/tests/authtest"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
@@ -121,6 +123,20 @@ func TestSecondApplyFinishesAfterAFailure(t *testing.T) {
 	n.WaitFor("DISPLAY LSSTATUS(L)", "RUNNING")
 }
 
+func TestApplyPutsSecuritySettingsIntoEffect(t *testing.T) {
+	n := start(t)
+	const passwords = "DEFINE AUTHINFO(I) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED); ALTER QMGR CONNAUTH(I)"
+	n.MQSC(passwords)
+	contains(t, mustApply(t, n, "DEFINE QLOCAL(A)", false), "Commands run: 1")
+	contains(t, mustApply(t, n, passwords, false), "REFRESH SECURITY TYPE(CONNAUTH)", "Commands run: 1")
+
+	keys := t.TempDir()
+	authtest.NewCA(t).Install(keys, "QM1")
+	alter := "ALTER QMGR SSLKEYR('" + filepath.Join(keys, "ssl") + "')"
+	n.MQSC("%s", alter) // as an apply that has failed before the REFRESH leaves it
+	contains(t, mustApply(t, n, alter+"; REFRESH SECURITY TYPE(SSL)", false), "Commands run: 1")
+}
+
 func TestRunningFlowIsDeployed(t *testing.T) {
 	n := start(t)
 	const script = `DEFINE QLOCAL(IN); DEFINE QLOCAL(OUT); DEFINE FLOW(F)
@@ -136,6 +152,15 @@ DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN); DEFINE FNODE(O) FLOW(F) NTYPE(
 	n.MQSC("%s", n.Apply(script, apply.DryRun, false).Script())
 	n.Put("IN", "3")
 	n.WaitDepth("OUT", 2)
+}
+
+func TestDeploymentIsCheckedAfterTheStepsBeforeIt(t *testing.T) {
+	n := start(t)
+	n.MQSC("DEFINE QALIAS(IN) TARGET(NONE)")
+	mustApply(t, n, `DEFINE QLOCAL(IN); DEFINE QLOCAL(OUT); DEFINE FLOW(F); DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN)
+DEFINE FNODE(O) FLOW(F) NTYPE(MQOUTPUT) QNAME(OUT); DEFINE FWIRE(F) FROM(I) TO(O); START FLOW(F)`, false)
+	n.Put("IN", "1")
+	n.WaitDepth("OUT", 1)
 }
 
 func TestSubscriptionsComeBeforeWhatPreventsThem(t *testing.T) {

@@ -19,6 +19,8 @@ type goal struct {
 	changes    []*change
 	flows      map[qmgr.Key]*objdef.Def // every flow, node and wire afterwards
 	operations []diff.Operation
+	// setsConnAuth says that the scripts decide about CONNAUTH or its object, which must then also be in effect.
+	setsConnAuth bool
 	// sparesQueues leaves a queue or subscription that cannot be deleted without a loss, instead of refusing the plan.
 	sparesQueues bool
 	keptQueues   []string // new queues that an undo leaves because of a later change
@@ -72,7 +74,9 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 			t.wholeFlows[o.Key.Name] = true
 		}
 	}
-	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, operations: comparison.Operations}
+	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, operations: comparison.Operations, setsConnAuth: request.Prune}
+	connAuth := qmgr.Key{Class: objdef.ClassAuthinfo, Name: s.manager.QmgrDef().Get("CONNAUTH")}
+	copies := map[objectKey]*objdef.Def{}
 	for i := range comparison.Objects {
 		o := &comparison.Objects[i]
 		target := o.Expected
@@ -86,8 +90,32 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 		if isOfFlow(o.Key.Class) && target != nil {
 			g.flows[o.Key] = target
 		}
+		_, namesConnAuth := o.Named("CONNAUTH")
+		g.setsConnAuth = g.setsConnAuth || namesConnAuth || o.Key == connAuth && o.Mentioned()
+		if o.Live != nil && o.Live.Get("QSGDISP") == "COPY" {
+			copies[objectKey{Key: o.Key}] = o.Live
+		}
 	}
+	g.keepCopies(func(k objectKey) *objdef.Def { return copies[k] })
 	return g, nil
+}
+
+// keepCopies adds this member's copies that are to stay as they are, because a change of the group's definition overwrites them.
+// live returns the definition of an object, or nil.
+func (g *goal) keepCopies(live func(objectKey) *objdef.Def) {
+	changed := map[objectKey]bool{}
+	for _, c := range g.changes {
+		changed[c.objectKey] = true
+	}
+	for _, c := range slices.Clone(g.changes) {
+		k := objectKey{Key: c.Key}
+		if changed[k] || c.target == nil {
+			continue
+		}
+		if d := live(k); d != nil && d.Get("QSGDISP") == "COPY" {
+			g.changes = append(g.changes, &change{objectKey: k, live: d, target: d, place: c.place})
+		}
+	}
 }
 
 // checkNotEmpty refuses a file without commands, such as a failed export, and a prune that would leave nothing.

@@ -42,8 +42,11 @@ func (p *planner) staysRunning(k qmgr.Key) bool {
 	return d != nil && (d.Kind == "LISTENER" || d.Kind == "SERVICE" && d.Get("SERVTYPE") == "SERVER")
 }
 
-// refreshes reports whether a command is a REFRESH SECURITY that the plan's changes call for.
+// refreshes reports whether a command is a REFRESH SECURITY that the plan's changes call for, or those of a plan that has failed.
 func (p *planner) refreshes(c *attr.Command) bool {
-	return c.Verb == "REFRESH" && c.Object == "SECURITY" && len(p.steps) > 0 &&
-		len(p.byClass[objdef.ClassQmgr])+len(p.byClass[objdef.ClassAuthinfo]) > 0
+	if c.Verb != "REFRESH" || c.Object != "SECURITY" {
+		return false
+	}
+	changes := len(p.steps) > 0 && len(p.byClass[objdef.ClassQmgr])+len(p.byClass[objdef.ClassAuthinfo]) > 0
+	return changes || c.Peek("TYPE") == "SSL" && p.AwaitsRefresh("SSL")
 }

@@ -212,12 +212,8 @@ func (p *planner) current(c *change) *objdef.Def {
 // reach adds the steps that give an object a definition.
 func (p *planner) reach(c *change, target *objdef.Def) {
 	next := statement.Goal{Def: target, Passwords: c.passwords}
-	if private := p.scratch.Definition(c.Key); c.group && target != nil && private != nil && private.Get("QSGDISP") != "COPY" {
-		for _, local := range p.byClass[c.Class] { // the copy needs its name
-			if local.Key == c.Key && !local.group {
-				p.reach(local, nil)
-			}
-		}
+	if c.group && !p.makeWayFor(c, target) {
+		return
 	}
 	for n := 0; !p.failed[c] && p.err == nil; n++ {
 		if target != nil {
@@ -241,6 +237,27 @@ func (p *planner) reach(c *change, target *objdef.Def) {
 			next.Passwords = nil // their stored form is salted, so it stays different
 		}
 	}
+}
+
+// makeWayFor deletes this member's object before a change of the group's definition, if it is private and the copy needs its name. An
+// undo also deletes a new queue's copy first, and reports false if that stays: the group's definition must then stay too.
+func (p *planner) makeWayFor(c *change, target *objdef.Def) bool {
+	local := p.scratch.Definition(c.Key)
+	if local == nil {
+		return true
+	}
+	isCopy := local.Get("QSGDISP") == "COPY"
+	maySpare := isCopy && target == nil && p.sparesQueues && c.Class == objdef.ClassQueue
+	if !maySpare && (isCopy || target == nil) {
+		return true
+	}
+	for _, other := range p.byClass[c.Class] {
+		if other.Key == c.Key && !other.group {
+			p.reach(other, nil)
+			return !maySpare || !p.failed[other]
+		}
+	}
+	return true
 }
 
 // warnOfPasswords names the passwords that a new definition should have, and that no command of the scripts gives.

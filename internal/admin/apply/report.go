@@ -12,6 +12,7 @@ import (
 // Report is a plan, and how far it has run. Its JSON form is the output of qmgrd apply --json.
 type Report struct {
 	QueueManager string        `json:"queueManager"`
+	Group        string        `json:"queueSharingGroup,omitempty"`
 	Plan         []Step        `json:"plan"`
 	Failures     []diff.Note   `json:"failures"`
 	Warnings     []diff.Note   `json:"warnings"`

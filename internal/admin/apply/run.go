@@ -2,11 +2,12 @@ package apply
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -48,7 +49,7 @@ func submit(ctx context.Context, caller Caller, batch []*step, report *Report) {
 }
 
 func deploy(ctx context.Context, caller Caller, batch []*step, report *Report) {
-	failures, warnings := caller.Deploy(ctx, deploymentOf(batch), false)
+	failures, warnings := caller.Deploy(ctx, deploymentOf(batch))
 	if len(warnings) > 0 {
 		report.Warnings = append(report.Warnings, deploymentNote(batch, warnings))
 	}
@@ -60,21 +61,18 @@ func deploy(ctx context.Context, caller Caller, batch []*step, report *Report) {
 	}
 }
 
-// checkDeployment asks for the objections to the plan's flows, with the queues that the plan adds before them.
+// checkDeployment asks for the objections to the plan's flows, as the steps before them leave the queue manager.
 func checkDeployment(ctx context.Context, caller Caller, steps []*step, report *Report) {
-	var queues, flows []*step
-	for _, s := range steps {
-		switch {
-		case s.way == deployed:
-			flows = append(flows, s)
-		case s.adds && objdef.ClassOf(s.command.Kind) == objdef.ClassQueue:
-			queues = append(queues, s)
-		}
-	}
-	if len(flows) == 0 {
+	first := slices.IndexFunc(steps, func(s *step) bool { return s.way == deployed })
+	if first < 0 {
 		return
 	}
-	if failures, _ := caller.Deploy(ctx, deploymentOf(append(queues, flows...)), true); len(failures) > 0 {
+	var earlier []*attr.Command
+	for _, s := range steps[:first] {
+		earlier = append(earlier, s.command)
+	}
+	flows := steps[first : first+batchSize(steps[first:])]
+	if failures := caller.CheckDeploy(ctx, earlier, deploymentOf(flows)); len(failures) > 0 {
 		report.Failures = append(report.Failures, deploymentNote(flows, failures))
 	}
 }

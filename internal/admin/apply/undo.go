@@ -48,6 +48,9 @@ func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoReques
 			} else {
 				past.skip(e)
 			}
+			if e.Origin == changelog.FromGroup && request.Apply == "" {
+				past.lacks(e, nil, "a change that came from the queue-sharing group; undo it on the member that made it")
+			}
 		}
 		past.keepFlowsWithParts()
 		g := past.goal()
@@ -91,6 +94,7 @@ type past struct {
 	admin      bool
 
 	redefined, altered map[objectKey]bool // by the entries that have been skipped so far
+	lostSources        map[objectKey]bool // ESQL objects that stay as they are now
 	keptQueues         []string
 }
 
@@ -102,7 +106,7 @@ type gap struct {
 
 func (s *Service) newPast(id auth.Identity) (*past, error) {
 	p := &past{live: map[objectKey]*objdef.Def{}, defs: map[objectKey]*objdef.Def{}, rules: map[string]string{}, seen: map[objectKey]bool{},
-		admin: id.Admin, redefined: map[objectKey]bool{}, altered: map[objectKey]bool{}}
+		admin: id.Admin, redefined: map[objectKey]bool{}, altered: map[objectKey]bool{}, lostSources: map[objectKey]bool{}}
 	err := s.diffs.EachLive(id, func(k qmgr.Key, group bool, d *objdef.Def) {
 		p.live[objectKey{k, group}], p.defs[objectKey{k, group}] = d, d
 		if k.Class == objdef.ClassChlauth {
@@ -142,9 +146,9 @@ func (p *past) reverse(e *changelog.Entry) {
 	switch current := p.defs[k]; {
 	case e.Action == changelog.Create:
 		p.defs[k] = p.beforeCreation(e, k, current)
+		p.lostSources[k] = p.lostSources[k] && p.defs[k] != nil
 	case k.Class == graph.ClassESQL && (hasSource || !p.admin):
-		p.defs[k] = p.live[k]
-		p.lacks(e, nil, "its source")
+		p.defs[k], p.lostSources[k] = p.live[k], true
 	case e.Action == changelog.Delete && current == nil:
 		p.defs[k] = p.restore(e, k)
 	case e.Action == changelog.Alter && current != nil && string(current.Kind) == e.Type:
@@ -156,11 +160,19 @@ func (p *past) reverse(e *changelog.Entry) {
 
 // skip notes an entry that is not undone. What applications and channels set on a queue, such as GET(DISABLED), does not keep it.
 func (p *past) skip(e *changelog.Entry) {
+	var noted map[objectKey]bool
 	switch {
 	case e.Action == changelog.Create:
-		p.redefined[p.keyOf(e)] = true
-	case e.Action == changelog.Alter && (e.Type != "QLOCAL" || slices.Contains(administrators, e.Origin)):
-		p.altered[p.keyOf(e)] = true
+		noted = p.redefined
+	case e.Action == changelog.Alter && (e.Type != "QLOCAL" || e.Origin == changelog.FromGroup || slices.Contains(administrators, e.Origin)):
+		noted = p.altered
+	default:
+		return
+	}
+	k := p.keyOf(e)
+	noted[k] = true
+	if e.Origin == changelog.FromGroup { // the copy follows a change of the group's definition, which only the other member logs
+		noted[objectKey{k.Key, true}] = true
 	}
 }
 
@@ -306,6 +318,12 @@ func (p *past) goal() *goal {
 			g.changes = append(g.changes, &change{objectKey: k, live: live, target: old, moves: moves})
 		}
 	}
+	g.keepCopies(func(k objectKey) *objdef.Def {
+		if p.altered[k] && !p.seen[k] { // it has followed the group's definition late
+			return nil
+		}
+		return p.live[k]
+	})
 	for k, d := range p.defs {
 		if d != nil && isOfFlow(k.Class) {
 			g.flows[k.Key] = d
@@ -322,6 +340,9 @@ func (p *past) notRestored(g *goal) (texts []string) {
 	}
 	redefined := map[string]int{} // wires, by flow
 	for _, k := range p.touched {
+		if p.lostSources[k] {
+			texts = append(texts, changelog.Title("ESQL", k.Name)+": its source")
+		}
 		if g.flows[k.Key] != nil && k.Class == graph.ClassWire {
 			redefined[flowOf(k.Key)]++
 		}

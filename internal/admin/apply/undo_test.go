@@ -1,7 +1,6 @@
 package apply_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,13 +19,18 @@ func nextInstant() time.Time {
 
 func TestUndoRestoresAnExport(t *testing.T) {
 	testtier.Long(t)
-	var since time.Time
-	mark := func(*testnet.Node) { since = nextInstant() }
-	restores(t, slices.Concat(objectTemplates, accessTemplates), mark, func(n *testnet.Node, _ string) string {
-		plan := n.Undo(apply.UndoRequest{Since: since}).Script()
-		n.MQSC("%s", plan)
-		return plan
+	restores(t, func(t *testing.T, n *testnet.Node, _ string, since time.Time) *apply.Report {
+		return runPlan(t, n, n.Undo(apply.UndoRequest{Since: since}))
 	})
+}
+
+func TestUndoOfNewESQLLacksNoSource(t *testing.T) {
+	n := start(t)
+	since := nextInstant()
+	n.MQSC("DEFINE ESQL(E) SOURCE('-- a'); DEFINE ESQL(E) SOURCE('-- b') REPLACE; DEFINE ESQL(F) SOURCE('-- a'); DELETE ESQL(F)")
+	if script := n.Undo(apply.UndoRequest{Since: since}).Script(); script != "DELETE ESQL('E')\n" {
+		t.Error(script)
+	}
 }
 
 func TestUndoNamesWhatItCannotRestore(t *testing.T) {

@@ -60,7 +60,7 @@ func (x *Request) Identity() auth.Identity { return x.id }
 func (x *Request) Actor() changelog.Actor {
 	actor := x.m.Actor(x.ctx, x.id)
 	if x.fromGroup && changelog.ActorOf(x.ctx).Origin == "" {
-		actor.Origin = "queue-sharing group"
+		actor.Origin = changelog.FromGroup
 	}
 	return actor
 }

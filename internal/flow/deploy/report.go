@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // Request is the body of POST /qmgrd/deploy.
@@ -19,6 +20,8 @@ type Request struct {
 
 	// OnlyCheck reports the errors, and changes nothing.
 	OnlyCheck bool `json:"-"`
+	// After, with OnlyCheck, has commands that will have run before the deployment. The caller has checked them.
+	After []*attr.Command `json:"-"`
 	// Audit, if set, wraps the executor that is given each command of the scripts.
 	Audit func(mqsc.Executor) mqsc.Executor `json:"-"`
 }

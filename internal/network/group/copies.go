@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // A QSGDISP(GROUP) definition is stored only in the group. Each member makes a QSGDISP(COPY) object from every new revision of it.
@@ -36,6 +37,10 @@ func (s *Service) objectOf(c *attr.Command) qmgr.Key {
 	return k
 }
 
+// groupChange is a new value of a QSGDISP(GROUP) definition. If it is made on this member, the change log names its author for the
+// copy too, so that an undo restores both.
+type groupChange struct{ key, value string }
+
 // changeGroupObject runs DEFINE, ALTER and DELETE with QSGDISP(GROUP).
 func (s *Service) changeGroupObject(r *executor.Request) *attr.Reply {
 	c := r.Command()
@@ -52,7 +57,10 @@ func (s *Service) changeGroupObject(r *executor.Request) *attr.Reply {
 	if refused != nil {
 		return refused
 	}
-	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
+	change := groupChange{groupKey(k), encode(next)}
+	s.authors.Store(change, r.Actor())
+	defer s.authors.Delete(change)
+	if err := s.Swap(sharing.Definitions, change.key, e.Revision, change.value); err != nil {
 		return executor.GroupRefusal(c.Name, err)
 	}
 	r.LogChange(old, next)
@@ -100,7 +108,8 @@ func (s *Service) defineCopy(r *executor.Request) *attr.Reply {
 	if refused != nil {
 		return refused
 	}
-	return cmp.Or(executor.GroupRefusal(c.Name, s.installCopy(k, next)), r.Success(c.Name))
+	err = installCopyIn(changelog.WithActor(s.ctx, r.Actor()), s.manager, k, next)
+	return cmp.Or(executor.GroupRefusal(c.Name, err), r.Success(c.Name))
 }
 
 // planCopy returns the definition that DEFINE with QSGDISP(COPY) describes.
@@ -114,11 +123,7 @@ func planCopy(r *executor.Request, k qmgr.Key, source, local *objdef.Def) (*objd
 	return r.Compose(source)
 }
 
-// installCopy replaces the local copy of an object, or deletes it if source is nil.
-func (s *Service) installCopy(k qmgr.Key, source *objdef.Def) error {
-	return installCopyIn(s.ctx, s.manager, k, source)
-}
-
+// installCopyIn replaces the local copy of an object, or deletes it if source is nil.
 func installCopyIn(ctx context.Context, m *qmgr.Manager, k qmgr.Key, source *objdef.Def) error {
 	var problem error
 	err := executor.For(m).Replicate(ctx, k, func(current *objdef.Def) *objdef.Def {
@@ -167,7 +172,11 @@ func (s *Service) applyCopy(key string) error {
 		return err
 	}
 	class, name, _ := strings.Cut(key, "/")
-	if err := s.installCopy(qmgr.Key{Class: objdef.Class(class), Name: name}, d); err != nil {
+	ctx := s.ctx
+	if author, ok := s.authors.Load(groupChange{key, source.Value}); ok {
+		ctx = changelog.WithActor(ctx, author.(changelog.Actor))
+	}
+	if err := installCopyIn(ctx, s.manager, qmgr.Key{Class: objdef.Class(class), Name: name}, d); err != nil {
 		return err
 	}
 	return s.Swap(sharing.Copies, mark, copied.Revision, revision)

@@ -62,11 +62,15 @@ func validateStructure(d *objdef.Def) *attr.Reply {
 }
 
 // validateStructureUse refuses changes that the structure's queues rule out.
-func (s *Service) validateStructureUse(_ *executor.Request, old, next *objdef.Def) *attr.Reply {
+func (s *Service) validateStructureUse(r *executor.Request, old, next *objdef.Def) *attr.Reply {
 	if old == nil {
 		return nil
 	}
-	switch queues := s.queuesOf(old.Name); {
+	queues := s.queuesOf(old.Name)
+	if scratch := r.Scratch(); scratch != nil { // earlier commands may have moved or deleted them
+		queues = sharedQueuesIn(scratch, old.Name)
+	}
+	switch {
 	case next == nil && len(queues) > 0:
 		return command.Conflict(mqi.MQRC_OBJECT_IN_USE, old.Name, "shared queue "+queues[0]+" uses this structure")
 	case next == nil:

@@ -61,6 +61,15 @@ func tryGroupObject(r *executor.Request, k qmgr.Key, local *objdef.Def, disposit
 	return r.Success(k.Name)
 }
 
+func sharedQueuesIn(scratch *executor.Scratch, structure string) (names []string) {
+	for _, d := range scratch.Definitions(objdef.ClassQueue) {
+		if qmgr.IsShared(d) && d.Get("CFSTRUCT") == structure {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
 func definitionIn(m *qmgr.Manager, k qmgr.Key) *objdef.Def {
 	if o := m.Lookup(k.Class, k.Name); o != nil {
 		return o.Def()

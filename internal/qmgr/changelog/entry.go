@@ -43,6 +43,9 @@ type Actor struct {
 	Connection  string `json:"connection,omitempty"` // of an MQI call, as DISPLAY CONN shows it
 }
 
+// FromGroup is the origin of a change that follows one on another member of the queue-sharing group.
+const FromGroup = "queue-sharing group"
+
 type actorKey struct{}
 
 // WithActor tells the commands that run with the context where they come from.

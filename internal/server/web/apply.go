@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -29,16 +30,20 @@ func (s *Server) postApply(w http.ResponseWriter, r *http.Request) error {
 	id := exchange.IdentityOf(r)
 	audit := func(next mqsc.Executor) mqsc.Executor { return auditedExecutor{next, s, r, id.User} }
 	caller := apply.Caller{Identity: id, Executor: audit(executor.For(s.opt.Manager).NewScript(id))}
-	caller.Deploy = func(ctx context.Context, script string, onlyCheck bool) (failures, warnings []string) {
-		flows := deploy.Request{Scripts: []diff.Script{{Name: "plan", Text: []byte(script)}}, OnlyCheck: onlyCheck}
-		if !onlyCheck {
-			flows.Audit = audit
-		}
+	deployScript := func(ctx context.Context, script string, flows deploy.Request) (failures, warnings []string) {
+		flows.Scripts = []diff.Script{{Name: "plan", Text: []byte(script)}}
 		report, err := s.opt.FlowAdmin.Deploy(ctx, id, flows)
 		if err != nil {
 			return []string{err.Error()}, nil
 		}
 		return report.Errors, report.Warnings
+	}
+	caller.Deploy = func(ctx context.Context, script string) (failures, warnings []string) {
+		return deployScript(ctx, script, deploy.Request{Audit: audit})
+	}
+	caller.CheckDeploy = func(ctx context.Context, after []*attr.Command, script string) []string {
+		failures, _ := deployScript(ctx, script, deploy.Request{OnlyCheck: true, After: after})
+		return failures
 	}
 	ctx, finished := s.opt.FlowAdmin.BeginScript(changelog.WithActor(r.Context(), exchange.ActorOf(r)))
 	report, err := s.opt.Apply.Apply(ctx, caller, request)
