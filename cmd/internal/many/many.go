@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxAtOnce = 32      // contexts, unless the command is Endless
+	MaxAtOnce = 32      // contexts, unless the command is Endless
 	maxHeld   = 1 << 20 // bytes of one context's output that wait for the contexts before it
 )
 
@@ -28,7 +28,7 @@ type Output struct {
 func (o Output) Run(contexts []string, do func(context string, stdout, stderr io.Writer) int) int {
 	var all sync.WaitGroup
 	var printing invariants.Turn
-	codes, slots, turn := make([]int, len(contexts)), make(chan struct{}, maxAtOnce), make(chan struct{})
+	codes, slots, turn := make([]int, len(contexts)), make(chan struct{}, MaxAtOnce), make(chan struct{})
 	if close(turn); o.Endless {
 		slots = make(chan struct{}, len(contexts))
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 )
 
-// runOnSeveral checks all contexts at the same time. It then changes one after another, up to the first that fails.
+// runOnSeveral checks all contexts at the same time. It then changes them in stages, up to the first failure.
 func (f *applyFlags) runOnSeveral(e *cli.Env, dir, list string) error {
 	names, err := contexts.Expand(list)
 	if err != nil {
@@ -33,19 +33,64 @@ func (f *applyFlags) runOnSeveral(e *cli.Env, dir, list string) error {
 		fmt.Fprintln(e.Stderr, "No queue manager was changed.")
 		return err
 	}
-	for i := range names {
-		err := e.Labelled(names[i:i+1], output, func(e *cli.Env, _ string) error {
-			if len(checked[i].Plan) == 0 {
-				return f.print(e, checked[i])
-			}
-			return f.finish(e, targets[i])
-		})
-		if rest := names[i+1:]; err != nil && len(rest) > 0 {
-			fmt.Fprintln(e.Stderr, "Not applied to", strings.Join(rest, ","))
+	return changeInStages(e, names, checked, output, func(e *cli.Env, i int) error {
+		if len(checked[i].Plan) == 0 {
+			return f.print(e, checked[i])
 		}
-		if err != nil {
-			return err
+		return f.finish(e, targets[i])
+	})
+}
+
+// stageSizes limits the queue managers that change together. A fault that the check cannot find is likely to show on the first ones.
+// The last size repeats.
+var stageSizes = []int{1, 1, 4, many.MaxAtOnce}
+
+// changeInStages calls change with the index of each context, and begins no stage after a failure.
+func changeInStages(e *cli.Env, names []string, checked []*apply.Report, output many.Output, change func(*cli.Env, int) error) (err error) {
+	results, begun := make([]error, len(names)), 0
+	for stage := 0; begun < len(names) && err == nil; stage++ {
+		end := begun + stageLength(checked[begun:], stageSizes[min(stage, len(stageSizes)-1)])
+		err = e.Labelled(names[begun:end], output, func(e *cli.Env, qm string) error {
+			i := slices.Index(names, qm)
+			results[i] = change(e, i)
+			return results[i]
+		})
+		begun = end
+	}
+	if err == nil {
+		return nil
+	}
+	var applied, failed []string
+	for i, name := range names[:begun] {
+		if results[i] == nil {
+			applied = append(applied, name)
+		} else {
+			failed = append(failed, name)
 		}
 	}
-	return nil
+	list := func(title string, names []string) {
+		if len(names) > 0 {
+			fmt.Fprintln(e.Stderr, title, strings.Join(names, ","))
+		}
+	}
+	list("Applied to", applied)
+	list("Failed on", failed)
+	list("Not applied to", names[begun:])
+	return err
+}
+
+// stageLength returns how many of the first queue managers make a stage in which at most size of them change. It has only one member
+// of a queue-sharing group, because two would both try to change the group's definitions.
+func stageLength(checked []*apply.Report, size int) int {
+	var groups []string
+	for i, report := range checked {
+		if len(report.Plan) == 0 {
+			continue
+		}
+		if len(groups) == size || report.Group != "" && slices.Contains(groups, report.Group) {
+			return i
+		}
+		groups = append(groups, report.Group)
+	}
+	return len(checked)
 }
