@@ -42,9 +42,12 @@ func ratio(a, b float64) string {
 // oneStepRate is reached only by a server that does not visit each item, as when NATS clears a stream.
 const oneStepRate = 50e6
 
+// atOnce stands for a rate above oneStepRate.
+const atOnce = "at once"
+
 func partRate(r Result) string {
 	if r.Value > oneStepRate {
-		return "at once"
+		return atOnce
 	}
 	return withRange(r)
 }
@@ -96,7 +99,7 @@ func (m *matrix) partTables() string {
 				ratioOrLevel(ratio(best.Value, ours.Value), a, b))
 		}
 	}
-	return fmt.Sprintf("Each figure is the median of %d samples, with their range. A ratio above 1 is in qmgrd's favour.\n", m.reps) +
+	return fmt.Sprintf("Each figure is the median of %d samples, with their range.\n", m.reps) +
 		partTable(rates.String(), "Fastest peer", "qmgrd, per second", "Peer, per second", "Ratio", "Ratio of CPU time", "Ratio of memory") +
 		partTable(times.String(), "Fastest peer", "qmgrd, ms", "Peer, ms", "Ratio")
 }

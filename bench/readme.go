@@ -1,42 +1,38 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 const headlineSection = "headlines"
 
-// headlines are the rows of the performance page that the README repeats under a title: the general ones, each of its five subjects
-// with default settings, and those in which qmgrd is weakest.
+// headlines are the rows of the performance page that the README repeats under a title. Each compares qmgrd with another product.
 var headlines = []struct{ section, row, title string }{
 	{"rates", "persistent, 16+16, 2 KiB", "Persistent messages of 2 KiB, 16 producers and 16 consumers"},
 	{"rates", "persistent, 16+16, 2 KiB, replicated", "The same, replicated three times"},
-	{"rates", "persistent, 16+16, 2 KiB, shared queue", "The same on a shared queue"},
-	{"rates", "nonpersistent, streamed, 1+1, 1 KiB", "Streamed nonpersistent messages, one producer and one consumer"},
-	{"parts", "single-use topics, one subscriber", "Topic tree: one nonpersistent publication to each new topic"},
-	{"parts", "retained in memory: publish", "Topic tree: retain nonpersistent publications"},
-	{"parts", "retained on disk: publish", "Topic tree: retain persistent publications"},
-	{"parts", "retained on disk: query 1%", "Topic tree: read 1% of them with a wildcard"},
-	{"parts", "retained on disk: query all", "Topic tree: read all of them"},
-	{"parts", "retained on disk: first result of query all", "Topic tree: wait for the first of all these results"},
-	{"parts", "retained on disk: clear", "Topic tree: clear all of them"},
-	{"parts", "aggregation of four replies", "Aggregation of four replies"},
-	{"parts", "two hops", "Distributed publish/subscribe over two hops"},
-	{"parts", jmsSingleRow, "NPMCLASS(HIGH): single messages of IBM's JMS client with PERSISTENCE(HIGH)"},
-	{"parts", jmsUnitsRow, "The same in transactions of 50"},
-	{"parts", "NPMCLASS(HIGH): stop and start", "NPMCLASS(HIGH): messages kept across a restart"},
-	{"parts", "intra-group queuing", "Intra-group queuing of persistent messages"},
-	{"parts", "intra-group queuing, asynchronous", "Intra-group queuing of streamed nonpersistent messages"},
-	{"parts", "intra-group queuing, by turns", "Intra-group queuing of both kinds in turn"},
-	{"parts", "intra-group queuing, idle, nonpersistent", "Intra-group queuing: latency of a single nonpersistent message"},
+	{"rates", "request/reply, 1+1, 2 KiB", "Nonpersistent request and reply"},
+	{"rates", "nonpersistent, streamed, 1+1, 1 KiB", "Streamed nonpersistent messages"},
+	{"rates", "durable subscriptions, 1+100, 1 KiB", "Deliveries to 100 durable subscribers"},
+	{"parts", "retained on disk: publish", "Persistent retained publications"},
+	{"parts", "two hops", "Persistent publications over two hops"},
+	{"parts", "aggregation of four replies", "Aggregations of four replies"},
 }
 
-// optionalHeadlines are left out while the page lacks them, as after a run without -jms.
-var optionalHeadlines = []string{jmsSingleRow, jmsUnitsRow}
+// workPhrases name the work of a row, by a part of the row's name, for the sentence on where a peer is faster. The first match applies.
+var workPhrases = []struct{ part, phrase string }{
+	{"streamed", "streaming"},
+	{"MQTT, QoS 0", "streaming"},
+	{"query all", "querying a whole retained tree"},
+	{"clear", "clearing retained topics"},
+	{"single-use topics", "publishing to new topics"},
+	{"MQTT, idle connections", "opening MQTT connections"},
+}
 
 // updateReadme derives the README's table from the page, so that it includes the sections that this run has not measured.
 // A page other than the project's own leaves the README unchanged.
@@ -71,24 +67,66 @@ func headlineTable(page string) (string, error) {
 	var runs []string
 	for _, h := range headlines {
 		text := between(page, sectionBegin(h.section), sectionEnd)
-		cells := findRow(text, h.row)
-		if len(cells) == 0 && slices.Contains(optionalHeadlines, h.row) {
-			continue
+		var found peerRow
+		for _, c := range peerRows(text) {
+			if c.work == h.row {
+				found = c // of several sizes, the last is the largest
+			}
 		}
-		ours, theirs, unit := cells["qmgrd, per second"], cells["Peer, per second"], "/s"
-		if ours == "" {
-			ours, theirs, unit = cells["qmgrd, ms"], cells["Peer, ms"], " ms"
+		if found.work == "" {
+			return "", fmt.Errorf("section %s does not compare qmgrd with another product in the README's row %q", h.section, h.row)
 		}
-		peer, ratio := cells["Fastest peer"], cells["Ratio"]
-		if slices.Contains([]string{ours, theirs, peer, ratio}, "") {
-			return "", fmt.Errorf("section %s lacks the results, peer or ratio for the README's row %q", h.section, h.row)
-		}
-		median, _, _ := strings.Cut(ours, " (")
-		fmt.Fprintf(&rows, "| %s | %s%s | %s | %s |\n", h.title, median, unit, peer, ratioOrLevel(ratio, ours, theirs))
+		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s |\n", h.title, found.ours, found.peer, found.theirs, found.ratio)
 		runs = append(runs, between(text, "Measured ", " ("))
 	}
-	return fmt.Sprintf("\n| Workload | qmgrd | Fastest peer | Ratio |\n|---|--:|---|--:|\n%s\nMeasured %s.\n\n",
-		rows.String(), strings.Join(slices.Compact(runs), ", and ")), nil
+	return fmt.Sprintf("\n| Workload | qmgrd | Fastest peer | Its result | Ratio |\n|---|--:|---|--:|--:|\n%s\nMeasured %s.\n%s\n\n",
+		rows.String(), strings.Join(slices.Compact(runs), ", and "), whereSlower(peerRows(page))), nil
+}
+
+// whereSlower says in one sentence where another product is faster. Work that a peer does in one step has no rate, and so no ratio.
+func whereSlower(all []peerRow) string {
+	var works []string
+	var oneStep, worst string
+	lowest := 1.0
+	for _, c := range all {
+		ratio, err := strconv.ParseFloat(strings.TrimPrefix(c.ratio, "under "), 64)
+		if err != nil || ratio >= 1 {
+			continue
+		}
+		work := workPhrase(c.work)
+		switch {
+		case c.theirs == atOnce:
+			oneStep = fmt.Sprintf(",\napart from %s, which %s does in one step", work, c.peer)
+			continue
+		case ratio < lowest:
+			lowest, worst = ratio, fmt.Sprintf("%s, beside %s in %s", c.ratio, c.peer, work)
+		}
+		if !slices.Contains(works, work) {
+			works = append(works, work)
+		}
+	}
+	if len(works) == 0 {
+		return "No peer is faster in [the full results](docs/bench.md)" + oneStep + "."
+	}
+	return fmt.Sprintf("A peer is faster at %s;\nthe worst ratio in [the full results](docs/bench.md) is %s%s.",
+		sentenceList(works), worst, oneStep)
+}
+
+func workPhrase(row string) string {
+	for _, w := range workPhrases {
+		if strings.Contains(row, w.part) {
+			return w.phrase
+		}
+	}
+	return strconv.Quote(row)
+}
+
+func sentenceList(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
 }
 
 func between(text, begin, end string) string {
@@ -97,10 +135,12 @@ func between(text, begin, end string) string {
 	return text
 }
 
-// findRow returns the cells, by their headings, of the last table row with this name. Of several sizes, that is the largest.
-func findRow(text, name string) map[string]string {
+// peerRow is a row of the page that compares qmgrd with another product. Its results are medians, with their unit.
+type peerRow struct{ work, peer, ours, theirs, ratio string }
+
+func peerRows(text string) []peerRow {
+	var out []peerRow
 	var headings []string
-	row := map[string]string{}
 	for line := range strings.Lines(text) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
 		switch {
@@ -108,11 +148,31 @@ func findRow(text, name string) map[string]string {
 			headings = nil
 		case headings == nil:
 			headings = cells
-		case cells[0] == name && len(cells) == len(headings):
+		case len(cells) == len(headings):
+			row := map[string]string{}
 			for i, heading := range headings {
 				row[heading] = cells[i]
 			}
+			ours, theirs := cmp.Or(row["qmgrd, per second"], row["qmgrd, ms"]), cmp.Or(row["Peer, per second"], row["Peer, ms"])
+			peer, ratio := row["Fastest peer"], row["Ratio"]
+			if slices.Contains([]string{ours, theirs, peer, ratio}, "") || strings.HasPrefix(peer, "qmgrd") {
+				continue
+			}
+			unit := "/s"
+			if row["qmgrd, ms"] != "" {
+				unit = " ms"
+			}
+			out = append(out, peerRow{cells[0], peer, medianOf(ours, unit), medianOf(theirs, unit), ratioOrLevel(ratio, ours, theirs)})
 		}
 	}
-	return row
+	return out
+}
+
+// medianOf drops the range of a result such as "4,880 (3,440–5,620)".
+func medianOf(result, unit string) string {
+	if result == atOnce {
+		return result
+	}
+	median, _, _ := strings.Cut(result, " (")
+	return median + unit
 }

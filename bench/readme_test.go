@@ -49,7 +49,7 @@ func TestReadmeFollowsOneMeasuredSection(t *testing.T) {
 		t.Fatalf("missing rows must fail and leave the README unchanged; the error is %v", err)
 	}
 	for _, h := range headlines {
-		for peer, rate := range map[string]float64{"qmgrd": 1000, viaChannels: 4000, directOff: 5000} {
+		for peer, rate := range map[string]float64{"qmgrd": 1000, "nats": 4000, directOff: 5000} {
 			(&trial{m: m, peer: peer, items: 100}).record(h.row, metricRate, "", rate)
 		}
 	}
@@ -60,7 +60,7 @@ func TestReadmeFollowsOneMeasuredSection(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, h := range headlines {
-		want := " | 1,000/s | qmgrd, messages on channels | 0.25 |"
+		want := " | 1,000/s | NATS | 4,000/s | 0.25 |"
 		if h.section != "parts" {
 			want = between(original, "| "+h.title, "\n")
 		}
@@ -72,15 +72,15 @@ func TestReadmeFollowsOneMeasuredSection(t *testing.T) {
 
 func TestReadmeSaysLevelWhereRangesOverlap(t *testing.T) {
 	for _, c := range []struct{ unit, ours, theirs, want string }{
-		{"per second", "1,200 (990–1,300)", "950 (900–1,000)", "1,200/s | NATS | level"},
-		{"per second", "950 (900–1,000)", "1,200 (990–1,300)", "950/s | NATS | level"},
-		{"per second", "950 (900–1,000)", "960 (955–965)", "950/s | NATS | level"},
-		{"per second", "950 (900–1,000)", "1,200 (1,000–1,300)", "950/s | NATS | level"},
-		{"per second", "950 (900–1,000)", "1,200 (1,010–1,300)", "950/s | NATS | 7.77"},
-		{"per second", "1,200 (1,010–1,300)", "950 (900–1,000)", "1,200/s | NATS | 7.77"},
-		{"per second", "950 (0–1,000)", "at once", "950/s | NATS | 7.77"},
-		{"ms", "1.28 (1.25–1.36)", "1.40 (1.35–1.99)", "1.28 ms | NATS | level"},
-		{"ms", "1.28 (1.25–1.36)", "1.40 (1.37–1.99)", "1.28 ms | NATS | 7.77"},
+		{"per second", "1,200 (990–1,300)", "950 (900–1,000)", "1,200/s | NATS | 950/s | level"},
+		{"per second", "950 (900–1,000)", "1,200 (990–1,300)", "950/s | NATS | 1,200/s | level"},
+		{"per second", "950 (900–1,000)", "960 (955–965)", "950/s | NATS | 960/s | level"},
+		{"per second", "950 (900–1,000)", "1,200 (1,000–1,300)", "950/s | NATS | 1,200/s | level"},
+		{"per second", "950 (900–1,000)", "1,200 (1,010–1,300)", "950/s | NATS | 1,200/s | 7.77"},
+		{"per second", "1,200 (1,010–1,300)", "950 (900–1,000)", "1,200/s | NATS | 950/s | 7.77"},
+		{"per second", "950 (0–1,000)", "at once", "950/s | NATS | at once | 7.77"},
+		{"ms", "1.28 (1.25–1.36)", "1.40 (1.35–1.99)", "1.28 ms | NATS | 1.40 ms | level"},
+		{"ms", "1.28 (1.25–1.36)", "1.40 (1.37–1.99)", "1.28 ms | NATS | 1.40 ms | 7.77"},
 	} {
 		rows := "| Work | Fastest peer | qmgrd, " + c.unit + " | Peer, " + c.unit + " | Ratio |\n"
 		for _, h := range headlines {
@@ -90,5 +90,23 @@ func TestReadmeSaysLevelWhereRangesOverlap(t *testing.T) {
 		if err != nil || strings.Count(table, " | "+c.want+" |\n") != len(headlines) {
 			t.Errorf("%s beside %s: every row should end in %q; got %v%s", c.ours, c.theirs, c.want, err, table)
 		}
+	}
+}
+
+func TestReadmeNamesWhereAnotherProductIsFaster(t *testing.T) {
+	const page = `| Work | Fastest peer | qmgrd, per second | Peer, per second | Ratio |
+|---|---|--:|--:|--:|
+| two hops | NATS | 20 (19–21) | 10 (9–11) | 2.00 |
+| level | NATS | 10 (1–200) | 100 (90–110) | 0.10 |
+| own variant | qmgrd, persistent | 10 (9–11) | 100 (90–110) | 0.10 |
+| streamed | NATS | 10 (9–11) | 20 (19–21) | 0.50 |
+| new work | Mosquitto | 10 (9–11) | 40 (39–41) | 0.25 |
+| retained on disk: clear | NATS | 10 (9–11) | at once | under 0.01 |
+`
+	const want = `A peer is faster at streaming and "new work";
+the worst ratio in [the full results](docs/bench.md) is 0.25, beside Mosquitto in "new work",
+apart from clearing retained topics, which NATS does in one step.`
+	if got := whereSlower(peerRows(page)); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
