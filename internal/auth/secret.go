@@ -17,10 +17,15 @@ var ErrHashedSecret = errors.New("was stored as a hash by an earlier release")
 // recoverable, and the others are hashed.
 func StoreSecret(keyword, secret string) string {
 	if keyword == "LDAPPWD" || keyword == "KEYRPWD" {
-		return encodedPrefix + base64.RawStdEncoding.EncodeToString([]byte(secret))
+		return EncodeSecret(secret)
 	}
 	hash, _ := newHash(secret) // the random source does not fail
 	return hash
+}
+
+// EncodeSecret returns the form that RecoverSecret reads.
+func EncodeSecret(secret string) string {
+	return encodedPrefix + base64.RawStdEncoding.EncodeToString([]byte(secret))
 }
 
 var hardwarePassword = regexp.MustCompile(`^([^;]*;[^;]*;)[^;]+`)

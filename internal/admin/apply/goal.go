@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,6 +65,9 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 		return nil, err
 	}
 	t := targets{prune: request.Prune, admin: id.Admin, wholeFlows: map[string]bool{}}
+	if request.Prune && !id.Admin {
+		return nil, errors.New("only an administrator may use --prune, because it reads the start-up scripts; diff --drift lists the differences")
+	}
 	if request.Prune {
 		if t.startUp, err = s.startUpMentions(ctx, id); err != nil {
 			return nil, fmt.Errorf("--prune must know what the start-up scripts define: %w", err)

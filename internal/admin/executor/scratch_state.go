@@ -124,7 +124,7 @@ func (x *Request) isRouted(qName string) bool {
 // matches: setting the same password again is then no difference.
 func (x *Request) storedSecret(d *objdef.Def, keyword, secret string) string {
 	if s := x.Scratch(); s != nil && s.Redacted {
-		return secret // nothing compares it
+		return auth.EncodeSecret(secret) // nothing compares it, so it needs no costly hash
 	} else if s != nil {
 		name := d.Name
 		if d.Kind == "QMGR" {

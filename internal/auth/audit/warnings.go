@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
@@ -79,7 +80,7 @@ func (w *warnings) queueManager() {
 	if isSet(d, "INITKEY") {
 		w.add("INITKEY is not used: only file permissions protect LDAPPWD and KEYRPWD", "")
 	}
-	if _, err := auth.RecoverSecret(d.Get("KEYRPWD")); err != nil {
+	if _, err := auth.RecoverSecret(d.Get("KEYRPWD")); err != nil && d.Get("KEYRPWD") != mqsc.HiddenMask { // as in a preview
 		w.add(fmt.Sprintf("KEYRPWD %v and is not used; run ALTER QMGR KEYRPWD('...')", err), "")
 	}
 }

@@ -2,6 +2,7 @@ package authtest
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
@@ -25,4 +26,13 @@ func TestApplyNeedsTheAuthorityOfItsCommands(t *testing.T) {
 	contains(t, r.MQSC("DISPLAY QLOCAL(MINE) MAXDEPTH"), "MAXDEPTH(5000)")
 	contains(t, send(apply.Run, mine), `"done":true`, `"failures":[]`)
 	contains(t, r.MQSC("DISPLAY QLOCAL(MINE) MAXDEPTH"), "MAXDEPTH(7)")
+
+	r.MQSC("ALTER QMGR KEYRPWD('secret')")
+	if reply := send(apply.DryRun, "ALTER QMGR KEYRPWD('guess') DESCR('x')"); strings.Contains(reply, "stored as a hash") {
+		t.Errorf("a hidden password is taken for a hash: %s", reply)
+	}
+
+	body, err := json.Marshal(apply.Request{Scripts: []diff.Script{{Name: "script", Text: []byte(mine)}}, Mode: apply.DryRun, Prune: true, ID: "a"})
+	check(t, err)
+	contains(t, r.post(400, r.browser(), "monitor", "/qmgrd/apply", string(body)), "only an administrator may use --prune")
 }
