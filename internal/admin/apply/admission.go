@@ -50,7 +50,8 @@ type move struct {
 	rules   []auth.Rule // if set, it concerns only the callers that they match
 	via     *move       // if set, a state between its commands
 	run     func()
-	eager   bool // it restricts by its nature, so it comes first even if it refuses no caller yet
+	keyword string // CHLAUTH or CONNAUTH, if it changes that setting of the queue manager
+	eager   bool   // it restricts by its nature, so it comes first even if it refuses no caller yet
 }
 
 func entranceOf(d *objdef.Def) entrance {
@@ -177,11 +178,12 @@ func (a *admission) addFutureChannels() {
 func (a *admission) addQueueManager() {
 	key := qmgr.Key{Class: objdef.ClassQmgr, Name: objdef.QmgrName}
 	live := a.scratch.Definition(key)
-	manager := cmp.Or(cmp.Or(a.byClass[objdef.ClassQmgr]...), &change{objectKey: objectKey{Key: key}, live: live, target: live})
+	manager := cmp.Or(cmp.Or(a.byClass[objdef.ClassQmgr]...), &change{objectKey: objectKey{Key: key}, live: live, target: live,
+		required: !a.sparesQueues})
 	alter := func(keyword string) { a.reach(manager, withValuesOf(a.current(manager), manager.target, keyword)) }
 	a.now.chlauth, a.after.chlauth = live.Get("CHLAUTH") == "ENABLED", manager.target.Get("CHLAUTH") == "ENABLED"
 	if a.now.chlauth != a.after.chlauth {
-		a.pending = append(a.pending, &move{change: manager, profile: "*", run: func() { alter("CHLAUTH") },
+		a.pending = append(a.pending, &move{change: manager, profile: "*", keyword: "CHLAUTH", run: func() { alter("CHLAUTH") },
 			copy: func(to, from *gates) { to.chlauth = from.chlauth }})
 	}
 	authInfo := func(name string) *objdef.Def {
@@ -202,7 +204,8 @@ func (a *admission) addQueueManager() {
 		return
 	}
 	cause := cmp.Or(cmp.Or(changes...), manager)
-	a.pending = append(a.pending, &move{change: cause, profile: "*", copy: func(to, from *gates) { to.connAuth = from.connAuth },
+	a.pending = append(a.pending, &move{change: cause, profile: "*", keyword: "CONNAUTH",
+		copy:  func(to, from *gates) { to.connAuth = from.connAuth },
 		eager: slices.Index(passwordChecks, a.after.connAuth.Client) > slices.Index(passwordChecks, a.now.connAuth.Client),
 		run: func() {
 			for _, c := range changes {

@@ -7,6 +7,7 @@ package apply
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"regexp"
@@ -67,14 +68,16 @@ type Service struct {
 	// ActiveSince is when this instance of a replicated queue manager became active. Otherwise it is zero.
 	ActiveSince time.Time
 
-	manager *qmgr.Manager
-	diffs   *diff.Service
-	turn    chan struct{}
+	manager  *qmgr.Manager
+	diffs    *diff.Service
+	turn     chan struct{}
+	instance string // see Report.Instance
 }
 
 // New returns the service of a queue manager.
 func New(m *qmgr.Manager, diffs *diff.Service) *Service {
-	return &Service{AwaitsRefresh: func(string) bool { return false }, manager: m, diffs: diffs, turn: make(chan struct{}, 1)}
+	return &Service{AwaitsRefresh: func(string) bool { return false }, manager: m, diffs: diffs, turn: make(chan struct{}, 1),
+		instance: rand.Text()}
 }
 
 func (r *Request) check() error {
@@ -105,6 +108,9 @@ func (s *Service) Apply(ctx context.Context, caller Caller, request Request) (*R
 	}
 	report := newReport(s.manager.Name())
 	report.Group = strings.TrimSpace(s.manager.QmgrDef().Get("QSGNAME"))
+	if request.Mode == Check {
+		report.Instance = s.instance
+	}
 	var steps []*step
 	err := s.diffs.InTurn(ctx, func() error {
 		g, err := s.goalOf(ctx, caller.Identity, request, report)

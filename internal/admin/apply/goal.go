@@ -24,7 +24,7 @@ type goal struct {
 	setsConnAuth bool
 	// sparesQueues leaves a queue or subscription that cannot be deleted without a loss, instead of refusing the plan.
 	sparesQueues bool
-	keptQueues   []string // new queues that an undo leaves because of a later change
+	kept         map[qmgr.Key]protection // objects that stay, although the earlier definitions or the scripts lack them
 }
 
 type objectKey struct {
@@ -39,6 +39,7 @@ type change struct {
 	passwords    map[string]string // see statement.Goal
 	place        diff.Place
 	moves        bool // a subscription to another topic string, which needs a DELETE and a DEFINE
+	required     bool // it is made even if it gives access to a kept object
 }
 
 func isOfFlow(class objdef.Class) bool {
@@ -100,8 +101,29 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 			copies[objectKey{Key: o.Key}] = o.Live
 		}
 	}
+	if slices.ContainsFunc(g.changes, func(c *change) bool { return !c.required }) {
+		if g.kept, err = s.keptByPrune(id, comparison, &t); err != nil {
+			return nil, err
+		}
+	}
 	g.keepCopies(func(k objectKey) *objdef.Def { return copies[k] })
 	return g, nil
+}
+
+// keptByPrune returns the lasting objects that the scripts lack, and that a prune does not delete.
+func (s *Service) keptByPrune(id auth.Identity, comparison *diff.Comparison, t *targets) (map[qmgr.Key]protection, error) {
+	kept := map[qmgr.Key]protection{}
+	err := s.diffs.EachLive(id, func(k qmgr.Key, _ bool, d *objdef.Def) {
+		if d.Kind != "QLOCAL" || d.Get("DEFTYPE") != "TEMPDYN" {
+			kept[k] = fromOpening
+		}
+	})
+	for i := range comparison.Objects {
+		if o := &comparison.Objects[i]; o.Expected != nil || t.of(o) == nil {
+			delete(kept, o.Key)
+		}
+	}
+	return kept, err
 }
 
 // keepCopies adds this member's copies that are to stay as they are, because a change of the group's definition overwrites them.
@@ -194,6 +216,7 @@ func (t *targets) of(o *diff.Object) *objdef.Def {
 // changeTo adds what a definition does not hold: passwords in plaintext, and which values the queue manager is to choose.
 func changeTo(o *diff.Object, target *objdef.Def) *change {
 	c := &change{objectKey: objectKey{o.Key, o.Group}, live: o.Live, target: target, place: o.Place, passwords: map[string]string{}}
+	c.required = o.Mentioned() || c.Class != objdef.ClassAuthrec && c.Class != objdef.ClassChlauth
 	if target == nil {
 		return c
 	}
@@ -211,6 +234,9 @@ func changeTo(o *diff.Object, target *objdef.Def) *change {
 			if _, named := o.Named(keyword); !named {
 				c.target.Set(keyword, "")
 			}
+		}
+		if live := o.Live; live != nil && target.Get("DESTCORL") == live.Get("DESTCORL") && live.Get("DESTCORL") != live.Get("SUBID") {
+			c.target.Set("DESTCORL", live.Get("DESTCORL")) // blank would stand for the SUBID
 		}
 	}
 	return c

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -44,6 +45,14 @@ func (s *step) note(messages ...string) diff.Note {
 	return diff.Note{Place: s.place, Command: cmp.Or(lines...), Messages: messages}
 }
 
+// failure describes a reply. The usual advice for a queue with messages is PURGE, which a plan never has.
+func (s *step) failure(reply *attr.Reply) diff.Note {
+	if slices.ContainsFunc(reply.Msgs, func(m attr.Message) bool { return m.ID == command.MsgNotEmpty }) {
+		return s.note(command.MsgNotEmpty + ": The queue is not empty: get or move its messages first, or run CLEAR QLOCAL with runmqsc.")
+	}
+	return s.note(diff.Problems(reply)...)
+}
+
 // maxCommandsPerObject allows for a DELETE, a DEFINE, and an ALTER of what DEFINE has taken from elsewhere.
 const maxCommandsPerObject = 3
 
@@ -60,6 +69,7 @@ type planner struct {
 	byClass            map[objdef.Class][]*change
 	failed             map[*change]bool
 	records            []*objdef.Def // the authority records before the first step
+	heldGates          []hold
 	steps              []*step
 	failures, warnings []diff.Note
 	notRun             []diff.Note
@@ -86,17 +96,19 @@ func (s *Service) plan(ctx context.Context, id auth.Identity, asCaller bool, g *
 // attempt plans in one order. With subscriptionsFirst, settings that prevent new subscriptions take effect after those of the goal exist.
 func (s *Service) attempt(ctx context.Context, id auth.Identity, asCaller bool, g *goal, subscriptionsFirst bool) (*planner, error) {
 	p, err := s.planAll(ctx, id, asCaller, g, subscriptionsFirst)
-	if err != nil || !g.sparesQueues {
-		return p, err
-	}
-	rest, kept := p.withoutRecordsOfSparedQueues()
-	if len(kept) == 0 {
-		return p, nil
-	}
-	if p, err = s.planAll(ctx, id, asCaller, rest, subscriptionsFirst); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	p.notRun = append(p.notRun, kept...)
+	held := append(p.heldGates, p.holdRecords()...)
+	if len(held) == 0 {
+		return p, nil
+	}
+	if p, err = s.planAll(ctx, id, asCaller, p.without(held), subscriptionsFirst); err != nil {
+		return nil, err
+	}
+	for _, h := range held {
+		p.notRun = append(p.notRun, h.note())
+	}
 	return p, nil
 }
 
@@ -116,6 +128,7 @@ func (s *Service) planAll(ctx context.Context, id auth.Identity, asCaller bool, 
 			}
 		}
 	}
+	p.heldGates = p.holdGates()
 	p.arrange(subscriptionsFirst)
 	return p, errors.Join(p.err, scratch.Close())
 }
@@ -305,7 +318,7 @@ func (p *planner) try(s *step) *step {
 	}
 	switch {
 	case outcome.Reply.Failed():
-		*refusals = append(*refusals, s.note(diff.Problems(outcome.Reply)...))
+		*refusals = append(*refusals, s.failure(outcome.Reply))
 		return nil
 	case discarded > 0:
 		*refusals = append(*refusals, s.note(fmt.Sprintf("it would discard messages (%d); get or move them first", discarded)))

@@ -19,6 +19,9 @@ type Report struct {
 	NotRun       []diff.Note   `json:"notRun"` // commands of the files that define nothing
 	Left         []diff.Change `json:"left"`   // differences that the plan leaves
 
+	// Instance is set by a Check. It tells running queue managers apart, which names and QMIDs do not do for copies of one image.
+	Instance string `json:"instance,omitempty"`
+
 	NotRestored []string `json:"notRestored,omitempty"` // by an undo
 	Undo        string   `json:"undo,omitempty"`        // the shell command that reverses a run; the caller sets it
 }

@@ -43,7 +43,7 @@ func submit(ctx context.Context, caller Caller, batch []*step, report *Report) {
 		reply := pending[i].Wait(ctx)
 		s.done = !reply.Failed()
 		if !s.done {
-			report.Failures = append(report.Failures, s.note(diff.Problems(reply)...))
+			report.Failures = append(report.Failures, s.failure(reply))
 		}
 	}
 }

@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -52,6 +55,7 @@ func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoReques
 				past.lacks(e, nil, "a change that came from the queue-sharing group; undo it on the member that made it")
 			}
 		}
+		past.dropSettledConflicts()
 		past.keepFlowsWithParts()
 		g := past.goal()
 		report.NotRestored = past.notRestored(g)
@@ -95,18 +99,22 @@ type past struct {
 
 	redefined, altered map[objectKey]bool // by the entries that have been skipped so far
 	lostSources        map[objectKey]bool // ESQL objects that stay as they are now
-	keptQueues         []string
+	withdrawn          map[objectKey]bool // records and rules from which a skipped entry has taken access
+	kept               map[objectKey]protection
+	original           map[objectKey]*objdef.Def // like defs, but regardless of skipped entries; missing if that is not known
 }
 
 // gap is something that the log cannot restore.
 type gap struct {
-	of   *objectKey // if set, the gap matters only if that object existed
-	text string
+	of       *objectKey // if set, the gap matters only if that object existed
+	text     string
+	conflict *objectKey // if set, the cause is a skipped change of that object
 }
 
 func (s *Service) newPast(id auth.Identity) (*past, error) {
 	p := &past{live: map[objectKey]*objdef.Def{}, defs: map[objectKey]*objdef.Def{}, rules: map[string]string{}, seen: map[objectKey]bool{},
-		admin: id.Admin, redefined: map[objectKey]bool{}, altered: map[objectKey]bool{}, lostSources: map[objectKey]bool{}}
+		admin: id.Admin, redefined: map[objectKey]bool{}, altered: map[objectKey]bool{}, lostSources: map[objectKey]bool{},
+		withdrawn: map[objectKey]bool{}, kept: map[objectKey]protection{}, original: map[objectKey]*objdef.Def{}}
 	err := s.diffs.EachLive(id, func(k qmgr.Key, group bool, d *objdef.Def) {
 		p.live[objectKey{k, group}], p.defs[objectKey{k, group}] = d, d
 		if k.Class == objdef.ClassChlauth {
@@ -117,7 +125,13 @@ func (s *Service) newPast(id auth.Identity) (*past, error) {
 }
 
 func (p *past) lacks(e *changelog.Entry, of *objectKey, what string) {
-	p.gaps = append(p.gaps, gap{of, changelog.Title(e.Type, e.Name) + ": " + what})
+	p.gaps = append(p.gaps, gap{of: of, text: changelog.Title(e.Type, e.Name) + ": " + what})
+}
+
+// conflicts is lacks for what a skipped change of object k prevents.
+func (p *past) conflicts(e *changelog.Entry, k objectKey, of *objectKey, what string) {
+	p.lacks(e, of, what)
+	p.gaps[len(p.gaps)-1].conflict = &k
 }
 
 func (p *past) reverse(e *changelog.Entry) {
@@ -141,8 +155,10 @@ func (p *past) reverse(e *changelog.Entry) {
 	k := p.keyOf(e)
 	if !p.seen[k] {
 		p.seen[k], p.touched = true, append(p.touched, k)
+		p.original[k] = p.live[k]
 	}
 	hasSource := slices.ContainsFunc(e.Attributes, func(a changelog.Attribute) bool { return a.Name == "SOURCE" })
+	p.reverseOriginal(e, k)
 	switch current := p.defs[k]; {
 	case e.Action == changelog.Create:
 		p.defs[k] = p.beforeCreation(e, k, current)
@@ -150,16 +166,63 @@ func (p *past) reverse(e *changelog.Entry) {
 	case k.Class == graph.ClassESQL && (hasSource || !p.admin):
 		p.defs[k], p.lostSources[k] = p.live[k], true
 	case e.Action == changelog.Delete && current == nil:
-		p.defs[k] = p.restore(e, k)
+		if d := p.restore(e, k); p.withdrawn[k] && givesAccess(d) {
+			p.conflicts(e, k, nil, "a later change, which is not undone, has removed it again")
+		} else {
+			p.defs[k] = d
+		}
 	case e.Action == changelog.Alter && current != nil && string(current.Kind) == e.Type:
 		p.defs[k] = p.revert(e, k, current)
 	default:
-		p.lacks(e, nil, "a later change, which is not undone, has defined or deleted it")
+		p.conflicts(e, k, nil, "a later change, which is not undone, has defined or deleted it")
 	}
+}
+
+// givesAccess reports whether an authority record or a channel rule can give access.
+func givesAccess(d *objdef.Def) bool {
+	if d.Kind == "AUTHREC" {
+		return access.RecordOf(d).Auths != 0
+	}
+	rule := ruleOf(d)
+	return rule.Source != "NOACCESS" && len(rule.List) == 0
+}
+
+func (p *past) reverseOriginal(e *changelog.Entry, k objectKey) {
+	switch d := p.original[k]; {
+	case e.Action == changelog.Create:
+		p.original[k] = nil
+	case e.Action == changelog.Delete && k.Class != graph.ClassESQL:
+		p.original[k] = p.restore(e, k)
+	case e.Action == changelog.Alter && k.Class != graph.ClassESQL && d != nil && string(d.Kind) == e.Type:
+		p.original[k] = d.Clone()
+		for _, a := range e.Attributes {
+			p.setOld(e, k, p.original[k], a)
+		}
+	default:
+		delete(p.original, k)
+	}
+}
+
+// dropSettledConflicts leaves alone the objects that skipped changes have already restored, as an earlier run of the same undo does.
+func (p *past) dropSettledConflicts() {
+	p.gaps = slices.DeleteFunc(p.gaps, func(g gap) bool {
+		if g.conflict == nil {
+			return false
+		}
+		k := *g.conflict
+		original, known := p.original[k]
+		if _, differs := statement.Next(p.live[k], statement.Goal{Def: original}); differs || !known {
+			return false
+		}
+		p.defs[k] = p.live[k]
+		delete(p.kept, k)
+		return true
+	})
 }
 
 // skip notes an entry that is not undone. What applications and channels set on a queue, such as GET(DISABLED), does not keep it.
 func (p *past) skip(e *changelog.Entry) {
+	p.noteAccess(e)
 	var noted map[objectKey]bool
 	switch {
 	case e.Action == changelog.Create:
@@ -176,19 +239,37 @@ func (p *past) skip(e *changelog.Entry) {
 	}
 }
 
+// noteAccess notes a skipped entry that takes access away, or that adds an object or changes whom a channel admits.
+func (p *past) noteAccess(e *changelog.Entry) {
+	if _, known := attr.SchemaOf(attr.Kind(e.Type)); !known {
+		return
+	}
+	withdraws := func(a changelog.Attribute) bool {
+		return a.Name == "AUTHLIST" && authoritiesIn(a.Old)&^authoritiesIn(a.New) != 0
+	}
+	admits := func(a changelog.Attribute) bool {
+		return slices.Contains([]string{"MCAUSER", "SSLCIPH", "SSLCAUTH", "SSLPEER"}, a.Name)
+	}
+	switch k := p.keyOf(e); {
+	case k.Class == objdef.ClassAuthrec, k.Class == objdef.ClassChlauth:
+		p.withdrawn[k] = p.withdrawn[k] || e.Action == changelog.Delete || slices.ContainsFunc(e.Attributes, withdraws)
+	case p.live[k] == nil || !export.Includes(p.live[k]):
+	case e.Action == changelog.Create, e.Action == changelog.Alter && slices.ContainsFunc(e.Attributes, admits):
+		p.kept[k] = max(p.kept[k], fromOpening)
+	}
+}
+
 // beforeCreation returns nil, unless deleting the object that an entry creates would take a skipped change with it.
 func (p *past) beforeCreation(e *changelog.Entry, k objectKey, current *objdef.Def) *objdef.Def {
 	same := func(a, b changelog.Attribute) bool { return a.Name == b.Name && a.New == b.New }
 	if current == nil || !p.redefined[k] && (!p.altered[k] || slices.EqualFunc(e.Attributes, changelog.Differences(nil, current), same)) {
 		return nil
 	}
-	p.lacks(e, &k, "its absence, because a later change, which is not undone, has defined or altered it")
-	switch {
-	case k.Class == objdef.ClassQueue:
-		p.keptQueues = append(p.keptQueues, k.Name)
-	case k.Class == objdef.ClassAuthrec && !p.redefined[k]:
+	p.conflicts(e, k, &k, "its absence, because a later change, which is not undone, has defined or altered it")
+	if k.Class == objdef.ClassAuthrec && !p.redefined[k] {
 		return p.revert(e, k, current)
 	}
+	p.kept[k] = withRecords
 	return current
 }
 
@@ -279,11 +360,17 @@ func (p *past) revert(e *changelog.Entry, k objectKey, current *objdef.Def) *obj
 		switch {
 		case a.Name == "AUTHLIST":
 			before, after := authoritiesIn(a.Old), authoritiesIn(a.New)
-			d.Set(a.Name, authorityList(authoritiesIn(now)&^(after&^before)|before&^after))
+			regained := before &^ after &^ authoritiesIn(now)
+			if regained != 0 && p.withdrawn[k] {
+				p.conflicts(e, k, &k, "the authority "+strings.ReplaceAll(regained.String(), " ", ",")+
+					", because a later change, which is not undone, has withdrawn authority from it")
+				regained = 0
+			}
+			d.Set(a.Name, authorityList(authoritiesIn(now)&^(after&^before)|regained))
 		case now == strings.TrimSpace(a.New), a.New == mqsc.HiddenMask:
 			p.setOld(e, k, d, a)
 		case now != strings.TrimSpace(a.Old):
-			p.lacks(e, &k, fmt.Sprintf("%s(%s), because a later change, which is not undone, has set it", a.Name, a.Old))
+			p.conflicts(e, k, &k, fmt.Sprintf("%s(%s), because a later change, which is not undone, has set it", a.Name, a.Old))
 		}
 	}
 	return d
@@ -310,7 +397,12 @@ func (p *past) setOld(e *changelog.Entry, k objectKey, d *objdef.Def, a changelo
 }
 
 func (p *past) goal() *goal {
-	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, sparesQueues: true, keptQueues: p.keptQueues}
+	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, sparesQueues: true, kept: map[qmgr.Key]protection{}}
+	for k, level := range p.kept {
+		if p.defs[k] != nil {
+			g.kept[k.Key] = max(g.kept[k.Key], level)
+		}
+	}
 	for _, k := range p.touched {
 		live, old := p.live[k], p.defs[k]
 		moves := p.movesBack(live, old)

@@ -91,3 +91,54 @@ DEFINE FNODE(N) FLOW(F) NTYPE(TRACE)`)
 	n.MQSC("%s", script)
 	contains(t, export(n), "QLOCAL('AGAIN')", "10.2.*", "FNODE('N')")
 }
+
+func TestUndoGrantsNothingAfterALaterWithdrawal(t *testing.T) {
+	const record = "AUTHREC PROFILE('A.*') OBJTYPE(QUEUE) GROUP('g') "
+	for _, c := range []struct{ applied, byHand, named string }{
+		{"SET " + record + "AUTHADD(PUT)", "SET " + record + "AUTHRMV(ALL)", "the authority GET, because"},
+		{"SET " + record + "AUTHADD(PUT)", "DELETE " + record + "; SET " + record + "AUTHADD(PUT)", "the authority GET, because"},
+		{"DELETE " + record, "SET " + record + "AUTHADD(GET); DELETE " + record, "has removed it again"},
+	} {
+		t.Run(c.byHand, func(t *testing.T) {
+			n := start(t)
+			n.MQSC("SET " + record + "AUTHADD(PUT,GET)")
+			mustApply(t, n, c.applied, false)
+			n.MQSC("%s", c.byHand)
+			undo := n.Undo(apply.UndoRequest{Apply: "test"})
+			if contains(t, undo.Script(), c.named); len(undo.Plan) > 0 {
+				t.Error(undo.Script())
+			}
+		})
+	}
+}
+
+func TestSecondUndoHasNothingToSay(t *testing.T) {
+	n := start(t)
+	n.MQSC(`DEFINE QLOCAL(TRIAL) MAXDEPTH(7); DEFINE QALIAS(KIND); DEFINE QLOCAL(A); DEFINE TOPIC(T) TOPICSTR('t')
+DEFINE SUB(S) TOPICSTR('s') DEST(A); DEFINE SUB(M) TOPICSTR('m') DESTCLAS(MANAGED)
+SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) GROUP('g','h') AUTHADD(GET); SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') MCAUSER('u')`)
+	mustApply(t, n, `DEFINE QLOCAL(KIND); DEFINE QLOCAL(NEW); DEFINE QLOCAL(A) DESCR('a'); DEFINE TOPIC(T) TOPICSTR('u')
+SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) GROUP('g','i') AUTHADD(PUT); DELETE AUTHREC PROFILE(A) OBJTYPE(QUEUE) GROUP('h')
+DELETE QLOCAL(TRIAL); DELETE SUB(S); DELETE SUB(M); SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') ACTION(REMOVE)`, false)
+	undoApply(t, n)
+	if script := n.Undo(apply.UndoRequest{Apply: "test"}).Script(); script != "* Nothing to change.\n" {
+		t.Error(script)
+	}
+}
+
+func TestRestoredCorrelIDIsNoDrift(t *testing.T) {
+	n := start(t)
+	const sub = "DEFINE QLOCAL(AUDIT); DEFINE TOPIC(PRICES) TOPICSTR('p'); DEFINE SUB(PRICES) TOPICOBJ(PRICES) DEST(AUDIT)"
+	base := export(n)
+	mustApply(t, n, sub, false)
+	old, since := n.Attr("DISPLAY SUB(PRICES)", "DESTCORL"), nextInstant()
+	n.MQSC("DELETE SUB(PRICES)")
+	runPlan(t, n, n.Undo(apply.UndoRequest{Since: since}))
+	noDrift(t, n, base+sub)
+	mustApply(t, n, sub+" USERDATA('d')", false)
+	if now := n.Attr("DISPLAY SUB(PRICES)", "DESTCORL"); now != old {
+		t.Errorf("DESTCORL has changed from %s to %s", old, now)
+	}
+	n.MQSC("ALTER SUB(PRICES) DESTCORL(%s)", strings.Repeat("01", 24))
+	contains(t, mustApply(t, n, sub, false), n.Attr("DISPLAY SUB(PRICES)", "SUBID"))
+}

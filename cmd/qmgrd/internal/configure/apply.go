@@ -109,6 +109,7 @@ func (f *applyFlags) finish(e *cli.Env, t *applyTarget) error {
 }
 
 func (f *applyFlags) print(e *cli.Env, report *apply.Report) (err error) {
+	report.Instance = ""
 	switch {
 	case f.json:
 		err = e.PrintJSON(report, "")

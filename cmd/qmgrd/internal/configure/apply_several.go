@@ -29,6 +29,9 @@ func (f *applyFlags) runOnSeveral(e *cli.Env, dir, list string) error {
 		}
 		return f.print(e, checked[i])
 	})
+	if err == nil {
+		err = checkDistinct(names, checked)
+	}
 	if err != nil {
 		fmt.Fprintln(e.Stderr, "No queue manager was changed.")
 		return err
@@ -39,6 +42,18 @@ func (f *applyFlags) runOnSeveral(e *cli.Env, dir, list string) error {
 		}
 		return f.finish(e, targets[i])
 	})
+}
+
+// checkDistinct refuses two contexts that reach one queue manager, because each plan was checked without the other.
+func checkDistinct(names []string, checked []*apply.Report) error {
+	first := map[string]string{}
+	for i, report := range checked {
+		if other, seen := first[report.Instance]; seen {
+			return cli.WithCode(cli.ExitNothing, fmt.Errorf("%s and %s reach the same queue manager; name only one", other, names[i]))
+		}
+		first[report.Instance] = names[i]
+	}
+	return nil
 }
 
 // stageSizes limits the queue managers that change together. A fault that the check cannot find is likely to show on the first ones.
