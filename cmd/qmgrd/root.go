@@ -90,6 +90,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		diagnose.NetworkCommand(e),
 		diagnose.ExplainCommand(e),
 		diagnose.TraceCommand(e),
+		diagnose.HistoryCommand(e),
 		diagnose.LogCommand(e),
 		diagnose.ChangesCommand(e),
 		diagnose.CheckCommand(e),

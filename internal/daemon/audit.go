@@ -9,9 +9,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// addAudit attaches the change log and the trace.
+// addAudit attaches the change log, the trace and the history.
 func (p *process) addAudit(f *features) error {
-	f.options.Changes, f.options.Trace = p.changes, &p.traces
+	f.options.Changes, f.options.Trace, f.options.History = p.changes, &p.traces, p.history
 	var warned sync.Once
 	f.options.Hooks = append(f.options.Hooks, qmgr.ObjectHook{Class: qmgr.ClassSub, Changed: func(old, next *objdef.Def) {
 		if old != nil || !attr.IsActivityTraceTopic(next.SubExtra().Topic) {

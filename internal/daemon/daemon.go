@@ -27,6 +27,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/server/mqtt"
 	"github.com/qmgrd/qmgrd/internal/server/portchannel"
@@ -52,6 +53,7 @@ type process struct {
 	qm        *qmgr.Manager
 	changes   *changelog.Log
 	traces    trace.Hub
+	history   *history.History // nil if it is off
 
 	parsed atomic.Pointer[parsedConfig] // see currentConfig
 

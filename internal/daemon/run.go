@@ -28,6 +28,7 @@ func (d *daemon) start(ctx context.Context) {
 		d.openLogs,
 		d.prepareHosts,
 		d.openSpans,
+		d.openHistory,
 		d.serveWhileStarting,
 		d.openStore, // a replica waits here
 		d.startManager,

@@ -32,8 +32,8 @@ func Simulate(ctx context.Context, o Options, sim Simulation) error {
 	o.Embedded, o.Exit = true, func(int) {}
 	d, ctx := newDaemon(ctx, o)
 	d.sim, d.clk = sim, cmp.Or(sim.Clock, d.clk)
-	started := d.runSteps(ctx, d.findDirectory, d.readConfig, d.openLogs, d.prepareHosts, d.openSpans, d.openSimulatedStore, d.startManager,
-		d.runStartupScripts, d.startApplications, d.prepareClients)
+	started := d.runSteps(ctx, d.findDirectory, d.readConfig, d.openLogs, d.prepareHosts, d.openSpans, d.openHistory, d.openSimulatedStore,
+		d.startManager, d.runStartupScripts, d.startApplications, d.prepareClients)
 	if started {
 		d.admitSimulated()
 		sim.Ready(d.qm)

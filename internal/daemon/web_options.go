@@ -41,7 +41,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.Apply = d.applies
 	o.Examiner, o.Manual, o.Support = d.examiner(), d.opt.Manual, d.runningSupport()
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
-	o.Changes, o.Trace = d.changes, &d.traces
+	o.Changes, o.Trace, o.History = d.changes, &d.traces, d.history
 	o.LoopbackAdmin, o.Test = loopbackAdmin, d.testControls()
 	return o
 }

@@ -50,6 +50,16 @@ func (s *session) connect() (err error) {
 	return err
 }
 
+// causedBy tells the history for which message the session puts, until end is called.
+func (s *session) causedBy(msgID mqi.ID) (end func()) {
+	conn := s.conn
+	if conn == nil || msgID.IsZero() {
+		return func() {}
+	}
+	outer := conn.CausedBy(msgID)
+	return func() { conn.CausedBy(outer) }
+}
+
 func (s *session) reserve(size int) error {
 	g := s.getting
 	if g.admit != nil {

@@ -65,9 +65,8 @@ func (dl *deadLetters) dispose(u *uow, d *undelivered) (mover.Outcome, error) {
 		return mover.Outcome{}, obstacle
 	}
 	if d.Drop != nil {
-		event := *d.Drop
-		event.Count = 1
-		event.Detail = cmp.Or(event.Detail, fmt.Sprintf("queue %s refused a message with %s", d.to.Name(), d.reason.Name()))
+		event := DiscardOf(d.Drop.Reason, d.Drop.Object, &d.head.MD)
+		event.Detail = cmp.Or(d.Drop.Detail, fmt.Sprintf("queue %s refused a message with %s", d.to.Name(), d.reason.Name()))
 		event.Detail += ", and it cannot be dead-lettered: " + obstacle.Error()
 		u.discards = append(u.discards, event)
 	}
@@ -137,7 +136,7 @@ func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error)
 		defer c.m.leftover(u)
 	}
 	if MayDiscard(&msg.MD, msg.Reason) {
-		u.discardOne(discard.ReportOption, name)
+		u.discardMessage(discard.ReportOption, name, &head.MD)
 	} else {
 		outcome, err = c.m.deadLetters.dispose(u, &undelivered{head: head, body: msg.Data, to: msg.To, reason: msg.Reason, Policy: msg.Policy,
 			canBackOut: sync})

@@ -1,6 +1,9 @@
 package qmgr
 
-import "github.com/qmgrd/qmgrd/internal/base/obs/discard"
+import (
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
 
 // Discards returns the counts of discarded messages.
 func (m *Manager) Discards() *discard.Ledger { return m.discards }
@@ -9,6 +12,7 @@ func (m *Manager) Discards() *discard.Ledger { return m.discards }
 func (m *Manager) Discarded(e discard.Event) {
 	m.discards.Record(e)
 	m.tracer.discarded(e)
+	m.tracer.noteDiscard(&e)
 }
 
 // DiscardOnCommit records messages that are gone once the connection's unit of work commits.
@@ -24,6 +28,11 @@ func (c *Conn) DiscardOnCommit(e discard.Event) {
 // discardOne notes a message that is gone once u commits.
 func (u *uow) discardOne(reason discard.Reason, object string) {
 	u.discards = append(u.discards, discard.Event{Reason: reason, Count: 1, Object: object})
+}
+
+// discardMessage is discardOne for a message that the history is to name.
+func (u *uow) discardMessage(reason discard.Reason, object string, md *mqi.MD) {
+	u.discards = append(u.discards, DiscardOf(reason, object, md))
 }
 
 // discarded records n messages that are gone from the queue. For a reason that is not logged, the caller may hold q.mu.

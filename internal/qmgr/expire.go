@@ -124,6 +124,7 @@ func (m *Manager) discard(q *Queue, dead []index.Expired) error {
 		}
 	})
 	q.traceRemovals(u, trace.Expire, trace.Party{})
+	q.noteExpiries(u)
 	for _, d := range dead {
 		if !d.Report {
 			continue

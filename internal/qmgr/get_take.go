@@ -292,6 +292,7 @@ func (g *getting) removeVolatile(f *found) error {
 		if e := g.traceEvent(); e != nil {
 			g.c.m.tracer.emit(e)
 		}
+		g.c.m.tracer.recordNow(g.note())
 		g.q.under(func() { g.q.remove(f.slot) })
 	}
 	return err

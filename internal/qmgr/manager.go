@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
@@ -74,6 +75,8 @@ type Options struct {
 	// Changes records changes of definitions, and Trace follows messages. Both may be nil.
 	Changes *changelog.Log
 	Trace   *trace.Hub
+	// History records what happens to messages. It may be nil.
+	History *history.History
 
 	// Extension points (ARCHITECTURE.md).
 	Components []Component
@@ -230,7 +233,7 @@ func newManager(o Options) (*Manager, error) {
 	}
 	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(o.Clock),
 		o.Clock.Now)
-	m.tracer = tracer{hub: o.Trace, clock: o.Clock, discards: m.discards}
+	m.tracer = tracer{hub: o.Trace, clock: o.Clock, discards: m.discards, history: o.History, choosesSome: o.History.ChoosesAny()}
 	m.access = newAccess(m)
 	m.instrument()
 	m.hosted = m.newSupervisor()

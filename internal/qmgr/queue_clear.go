@@ -19,7 +19,10 @@ import (
 // (2055). It keeps to the context's DiscardLimit.
 func (q *Queue) Clear(ctx context.Context) error {
 	by, total := changelog.ActorOf(ctx), 0
-	defer func() { q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total) }()
+	defer func() {
+		q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total)
+		q.m.tracer.noteClear(q.obj.Name, by, total)
+	}()
 	for {
 		size := clearBatch
 		if membudget.Short() {

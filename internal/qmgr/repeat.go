@@ -129,7 +129,8 @@ func (c *Conn) Repeat(by any, topic string, body []byte) (done bool, err error) 
 // repeatOnTopic checks everything that depends on the topic again: authority, attributes and the tree's limits.
 func (c *Conn) repeatOnTopic(by any, topic string, body []byte) (done bool, err error) {
 	m, subs, last, o := c.m, &c.m.subs, c.lastPut, c.put1
-	if c.quiescing() != 0 || m.opt.Trace.Observed() || m.distributing() || subs.retain.KeepsRecords() {
+	if c.quiescing() != 0 || m.opt.Trace.Observed() || m.distributing() || subs.retain.KeepsRecords() ||
+		m.tracer.choosesSome && m.tracer.history.Chooses("", topic) {
 		return false, nil
 	}
 	if _, _, err := m.topicOf("", topic); err != nil || pubsub.IsAdminTopic(topic) || !c.grantsPublish(topic) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -106,11 +107,13 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 	}
 	if outcome != nil {
 		m.tracer.outcome(trace.Backout, nil, w.targets)
-		m.withdraw(&uow{effects: effects{gets: w.gets}})
+		m.tracer.recordOutcome(history.BackedOut, &effects{puts: w.targets})
+		m.withdraw(&uow{effects: effects{gets: w.gets, noted: true}})
 		return
 	}
 	w.tracePaths()
 	m.tracer.outcome(trace.Commit, w.gets, w.targets)
+	m.tracer.recordOutcome(history.Committed, &effects{gets: w.gets, puts: w.targets})
 	for _, g := range w.gets {
 		g.q.under(func() { g.q.remove(g.slot) })
 	}

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -59,13 +60,20 @@ func (s traceSource) describePuts(puts []putRef) {
 		if p.traced != nil {
 			s.describe(p.traced)
 		}
+		if p.noted != nil {
+			s.describeNote(p.noted)
+		}
 	}
 }
 
-// traceLastPut gives an event to the put that has just been added to the unit.
-func (u *uow) traceLastPut(head *msghead.Head, body []byte) {
+// traceLastPut gives an event and a note to the put that has just been added to the unit.
+func (u *uow) traceLastPut(head *msghead.Head, body []byte, now time.Time) {
 	p := &u.puts[len(u.puts)-1]
-	p.traced = p.q.m.tracer.ofMessage(trace.Put, p.q, head, body)
+	t := &p.q.m.tracer
+	p.traced = t.ofMessage(trace.Put, p.q, head, body)
+	if t.mayKeep(&head.MD) && t.keeps(&head.MD, p.q.obj.Name, "") {
+		u.notePut(p, &head.MD, body, now)
+	}
 }
 
 // traceEvent returns the event of the get, or nil if it needs none.
@@ -99,6 +107,9 @@ func (c *Conn) traceInWork(e *trace.Event) {
 // traceHandoff reports the put and the get of a message that bypasses its queue.
 func (h *handoff) traceHandoff(from traceSource) {
 	g := &h.getter.g
+	if h.q.m.tracer.mayKeep(&g.msg.head.MD) {
+		h.noteHandoff(from)
+	}
 	put := h.q.m.tracer.ofMessage(trace.Put, h.q, g.msg.head, g.msg.body)
 	if put == nil {
 		return

@@ -17,6 +17,9 @@ func (c *copier) traced() bool { return c.dry != nil || c.m.opt.Trace.Active() }
 
 // traceMatched reports for how many subscriptions and queue managers a publication is, and those that it is not for.
 func (c *copier) traceMatched(p *publication, n int, recipients []*pubsub.Sub) {
+	if p.m.tracer.mayKeep(&p.head.MD) {
+		c.notePublication(p, n)
+	}
 	e := p.m.tracer.ofMessage(trace.Publish, nil, p.head, p.body)
 	if c.dry != nil {
 		e = trace.OfMessage(trace.Publish, "", &p.head.MD, p.body)

@@ -6,14 +6,18 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
-// tracer sends the core's events to the running traces, and counts refused copies.
+// tracer sends the core's events to the running traces and the history, and counts refused copies.
 type tracer struct {
 	hub      *trace.Hub // may be nil
 	clock    clock.Clock
 	discards *discard.Ledger
+
+	history     *history.History // may be nil
+	choosesSome bool             // it records some ordinary nonpersistent messages
 }
 
 func (t *tracer) emit(e *trace.Event) { t.hub.Emit(t.clock.Now(), e) }
@@ -68,6 +72,7 @@ func (t *tracer) discarded(d discard.Event) {
 func (t *tracer) refusedCopy(dry *DryRun, e trace.Event, madeFor string, md *mqi.MD, rc mqi.RC) {
 	e.Refused(string(trace.Put), rc)
 	if dry == nil {
+		t.noteRefusedCopy(&e, md)
 		t.discards.Refused(discard.Decision{Reason: e.Cause, Code: int32(rc), Call: discard.Copy,
 			Object: cmp.Or(e.Queue, e.DestinationQMgr), Application: madeFor}, "")
 	}

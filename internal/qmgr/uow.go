@@ -135,7 +135,7 @@ func (u *uow) get(g getRef) {
 	if !g.shared() {
 		u.tx.Remove(g.q.qid, g.seq, g.pers)
 	}
-	u.gets = append(u.gets, g)
+	u.gets, u.noted = append(u.gets, g), u.noted || g.noted != nil
 }
 
 // begun returns the connection's unit of work, starting one.

@@ -47,13 +47,18 @@ func (c *Conn) noteWork() {
 		put := &u.puts[u.notedPuts]
 		s.addQueue(put.q)
 		c.traceInWork(put.traced)
+		c.noteInWork(put.noted)
 		persistent = persistent || put.shared()
 	}
 	for ; int(u.notedGets) < len(u.gets); u.notedGets++ {
 		get := &u.gets[u.notedGets]
 		s.addQueue(get.q)
 		c.traceInWork(get.traced)
+		c.noteInWork(get.noted)
 		persistent = persistent || get.shared()
+	}
+	for i := len(u.notes) - 1; i >= 0 && !u.notes[i].InUnit; i-- {
+		c.noteInWork(u.notes[i])
 	}
 	s.puts.Store(u.notedPuts)
 	s.gets.Store(u.notedGets)

@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	messagehistory "github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -81,6 +82,7 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 		return err
 	}
 	defer c.Break()
+	c.ActAsOperator(messagehistory.Get) // a rule may move or discard
 	od := mqi.DefaultOD()
 	od.Version, od.ObjectName = mqi.MQOD_VERSION_3, queue
 	in, err := c.Open(ctx, &od, mqi.MQOO_INPUT_AS_Q_DEF|mqi.MQOO_BROWSE|mqi.MQOO_SAVE_ALL_CONTEXT|mqi.MQOO_FAIL_IF_QUIESCING)
@@ -288,6 +290,10 @@ func (d *deadMessage) value(key string) string {
 	return d.md.UserIdentifier
 }
 
+func (h *deadHandler) discardOf(d *deadMessage) discard.Event {
+	return qmgr.DiscardOf(discard.DeadLetterRule, h.queue, &d.md)
+}
+
 // target is where an action puts the message; ok is false when it puts it nowhere.
 func (r *deadRule) target(d *deadMessage) (queue, qmgr string, ok bool) {
 	if r.action == deadDiscard {
@@ -328,7 +334,7 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule, st *
 			return 0, h.c.Withdraw(ctx)
 		}
 	} else {
-		h.c.DiscardOnCommit(discard.Event{Reason: discard.DeadLetterRule, Count: 1, Object: h.queue})
+		h.c.DiscardOnCommit(h.discardOf(d))
 	}
 	if err := h.batch.Keep(len(d.body)); err != nil {
 		return 0, err

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 )
 
 // moveQueue runs MOVE QLOCAL.
@@ -41,6 +42,7 @@ func (x *Request) moveQueue() *attr.Reply {
 	moved := 0
 	if err == nil {
 		defer conn.Break()
+		conn.ActAsOperator(history.Move)
 		moved, err = move.All(x.ctx, x.m, conn, source.Name, target.Name, source.Queue.Use().Depth)
 	}
 	if err != nil {

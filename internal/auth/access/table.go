@@ -97,6 +97,7 @@ var Routes = []Row{
 		"POST /qmgrd/messages/count|/qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete")),
 	local(row(Topic, auth.Display, "GET /qmgrd/branches")), // the handlers of these two connect and check the topic
 	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
+	local(row(QueueManager, auth.Connect, "GET /qmgrd/history|/qmgrd/history/depth")), // each queue needs BROWSE, and each topic SUB
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	local(row(Shown, auth.Connect|auth.Display, "GET /qmgrd/export|/qmgrd/changes", "POST /qmgrd/consequences")),

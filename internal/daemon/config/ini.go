@@ -12,6 +12,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/network/cluster"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/wire/mqtt/websocket"
 )
 
@@ -31,6 +34,8 @@ type Config struct {
 
 	AutoCluster cluster.AutoCluster
 	NativeHA    nativeha.Config
+
+	History history.Settings
 
 	Collector string // OpenTelemetry: Endpoint
 
@@ -100,6 +105,11 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.adoptnewmcacheck": wordListKey(func(c *Config) *[]string { return &c.Channels.AdoptCheck }, "ALL QM NAME ADDRESS"),
 	"channels.limitfastbatches": yesNoKey(func(c *Config) *bool { return &c.Channels.LimitFastBatches }),
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
+
+	"history.enabled": offKey(func(c *Config) *bool { return &c.History.Off }),
+	"history.size":    sizeKey(func(c *Config) *int64 { return &c.History.Size }, 4<<20, 4<<30),
+	"history.queues":  setHistoryQueues,
+	"history.topics":  setHistoryTopics,
 
 	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = hostport.Normalize(v); return nil },
 	"https.clientcafile":  func(c *Config, v string) error { c.ClientCAFile = v; return nil },
@@ -194,6 +204,15 @@ const Initial = `# Queue manager %s: qmgrd reads this file at startup. Sizes acc
 #   ; size at which errors/AMQERR01.LOG is rotated
 #   MaxSize=32M
 
+#History:
+#   ; NO: keep no history of messages, depths and rates (qmgrd history)
+#   Enabled=YES
+#   ; disk space for the history of messages
+#   Size=64M
+#   ; queues and topic strings whose nonpersistent messages are recorded too, such as APP.* and prices/#
+#   Queues=
+#   Topics=
+
 Channels:
 #   ; YES: a broken link loses at most 50 NPMSPEED(FAST) messages, whatever BATCHSZ is
     LimitFastBatches=YES
@@ -257,6 +276,31 @@ func wordListKey(field func(*Config) *[]string, allowed string) func(*Config, st
 		*field(c) = words
 		return nil
 	}
+}
+
+func setHistoryQueues(c *Config, v string) error {
+	c.History.Queues = strings.Fields(strings.ReplaceAll(v, ",", " "))
+	for _, pattern := range c.History.Queues {
+		if err := trace.CheckPattern(pattern); err != nil {
+			return fmt.Errorf("%q: %w", pattern, err)
+		}
+	}
+	return nil
+}
+
+func setHistoryTopics(c *Config, v string) error {
+	c.History.Topics = nil
+	for topic := range strings.SplitSeq(v, ",") {
+		if topic = strings.TrimSpace(topic); topic == "" {
+			continue
+		}
+		filter, err := pubsub.ParseFilter(topic, pubsub.SchemeTopic)
+		if err != nil {
+			return fmt.Errorf("%q: %w", topic, err)
+		}
+		c.History.Topics = append(c.History.Topics, filter)
+	}
+	return nil
 }
 
 func setAutoClusterType(c *Config, v string) error {

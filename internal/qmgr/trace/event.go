@@ -95,31 +95,47 @@ func (e *Event) Refused(call string, rc mqi.RC) *Event {
 // OfMessage returns an event for a message. Of the body it reads only a transmission or dead-letter header. A message on a transmission
 // queue is shown with the identifiers that its application gave it.
 func OfMessage(op Op, queue string, md *mqi.MD, body []byte) *Event {
-	e := (&Event{Op: op, Queue: queue, Bytes: len(body)}).Identify(md)
+	h := HeaderOf(md, body)
+	e := &Event{Op: op, Queue: queue, Bytes: len(body), MsgID: IDText(h.MsgID), CorrelID: IDText(h.CorrelID),
+		Persistent: md.Persistence == mqi.MQPER_PERSISTENT, Destination: h.Queue, DestinationQMgr: h.QMgr}
+	if op == Put && h.Reason != "" {
+		e.Op, e.Reason = DeadLetter, h.Reason
+	}
+	return e
+}
+
+// Header is what an event takes from a transmission or dead-letter header.
+type Header struct {
+	MsgID, CorrelID mqi.ID // those that the application gave the message
+	Queue, QMgr     string // the destination
+	Reason          string // blank unless it is a dead letter
+}
+
+// HasHeader reports whether HeaderOf may return more than the identifiers of md.
+func HasHeader(md *mqi.MD) bool {
+	return md.Format == mqi.MQFMT_XMIT_Q_HEADER || md.Format == mqi.MQFMT_DEAD_LETTER_HEADER
+}
+
+// HeaderOf reads the header at the start of a body.
+func HeaderOf(md *mqi.MD, body []byte) Header {
 	coding := mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}
 	switch md.Format {
 	case mqi.MQFMT_XMIT_Q_HEADER:
 		if h, _, err := mqi.ParseXQH(body, coding); err == nil {
-			e.Destination, e.DestinationQMgr = h.RemoteQName, h.RemoteQMgrName
-			e.MsgID, e.CorrelID = idText(h.MD.MsgID), idText(h.MD.CorrelID)
+			return Header{MsgID: h.MD.MsgID, CorrelID: h.MD.CorrelID, Queue: h.RemoteQName, QMgr: h.RemoteQMgrName}
 		}
 	case mqi.MQFMT_DEAD_LETTER_HEADER:
-		h, _, err := mqi.ParseDLH(body, coding)
-		if err != nil {
-			break
-		}
-		e.Destination, e.DestinationQMgr = h.DestQName, h.DestQMgrName
-		if op == Put {
-			e.Op, e.Reason = DeadLetter, ReasonText(mqi.RC(h.Reason))
+		if h, _, err := mqi.ParseDLH(body, coding); err == nil {
+			return Header{md.MsgID, md.CorrelID, h.DestQName, h.DestQMgrName, ReasonText(mqi.RC(h.Reason))}
 		}
 	}
-	return e
+	return Header{MsgID: md.MsgID, CorrelID: md.CorrelID}
 }
 
 // Identify adds the identifiers and the persistence of a message. md may be nil.
 func (e *Event) Identify(md *mqi.MD) *Event {
 	if md != nil {
-		e.MsgID, e.CorrelID, e.Persistent = idText(md.MsgID), idText(md.CorrelID), md.Persistence == mqi.MQPER_PERSISTENT
+		e.MsgID, e.CorrelID, e.Persistent = IDText(md.MsgID), IDText(md.CorrelID), md.Persistence == mqi.MQPER_PERSISTENT
 	}
 	return e
 }
@@ -137,7 +153,8 @@ func Routine(rc mqi.RC) bool {
 // ReasonText names a reason code.
 func ReasonText(rc mqi.RC) string { return fmt.Sprintf("%d %s", int32(rc), rc.Name()) }
 
-func idText(id mqi.ID) string {
+// IDText returns an identifier in hexadecimal, or a blank for a zero one.
+func IDText(id mqi.ID) string {
 	if id.IsZero() {
 		return ""
 	}

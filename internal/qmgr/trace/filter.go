@@ -27,9 +27,9 @@ func ParseFilter(parameters url.Values) (f Filter, err error) {
 		value := values[0]
 		switch name {
 		case "queue":
-			f.queue, err = value, checkPattern(value)
+			f.queue, err = value, CheckPattern(value)
 		case "application":
-			f.application, err = value, checkPattern(value)
+			f.application, err = value, CheckPattern(value)
 		case "topic":
 			f.topic, err = pubsub.ParseFilter(value, pubsub.SchemeTopic)
 		case "msgid":
@@ -46,22 +46,27 @@ func ParseFilter(parameters url.Values) (f Filter, err error) {
 	return f, nil
 }
 
-func checkPattern(pattern string) error {
+// CheckPattern checks a name that may end in *.
+func CheckPattern(pattern string) error {
 	if strings.Contains(strings.TrimSuffix(pattern, "*"), "*") {
 		return errors.New("only the last character may be an asterisk")
 	}
 	return nil
 }
 
-// parseID also takes the form of JMS. A short identifier is padded with zeros.
 func parseID(text string) (string, error) {
-	var id mqi.ID
+	id, err := ParseID(text)
+	return IDText(id), err
+}
+
+// ParseID also takes the form of JMS. A short identifier is padded with zeros.
+func ParseID(text string) (id mqi.ID, err error) {
 	b, err := hex.DecodeString(strings.TrimPrefix(text, "ID:"))
 	copy(id[:], b)
 	if err != nil || len(b) > len(id) || id.IsZero() {
-		return "", errors.New("use up to 48 hexadecimal digits, two per byte and not all zero")
+		return mqi.ID{}, errors.New("use up to 48 hexadecimal digits, two per byte and not all zero")
 	}
-	return idText(id), nil
+	return id, nil
 }
 
 func (f *Filter) matches(e *Event) bool {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/piecewise"
@@ -76,12 +77,11 @@ func notAuthorized(format string, args ...any) error {
 // asViewer admits a user who is not an administrator to a route that shows definitions. The handler gets the identity of an MQCONN,
 // which decides a local user's groups.
 func (s *Server) asViewer(rule access.Rule, next exchange.Handler, w http.ResponseWriter, r *http.Request) error {
-	c, err := s.commandSession(r, "qmgrd")
+	id, err := s.connectedIdentity(r)
 	if err != nil {
 		return err
 	}
-	id, control := c.Identity(), s.opt.Manager.Access()
-	exchange.Leave(r, c)
+	control := s.opt.Manager.Access()
 	if !control.HasQmgrAuthority(id, rule.Auth) {
 		return notAuthorized("user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
 	}
@@ -94,6 +94,16 @@ func (s *Server) asViewer(rule access.Rule, next exchange.Handler, w http.Respon
 		}
 	}
 	return next(w, r.WithContext(exchange.WithIdentity(r.Context(), id)))
+}
+
+// connectedIdentity returns the identity that an MQCONN gives the caller.
+func (s *Server) connectedIdentity(r *http.Request) (auth.Identity, error) {
+	c, err := s.commandSession(r, "qmgrd")
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	defer exchange.Leave(r, c)
+	return c.Identity(), nil
 }
 
 // admin lets administrators through.

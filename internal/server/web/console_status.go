@@ -2,13 +2,11 @@ package web
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"math"
 	"net/http"
-	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
@@ -44,19 +42,8 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 		return exchange.Refuse("MQWB9104E", "sort=%s: use name, depth, bytes, age or rate", exchange.Clip(order))
 	}
 	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")),
-		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit, Admin: exchange.IdentityOf(r).Admin}
+		System: system, Sort: order, History: s.opt.History, Offset: int(offset), Limit: limit, Admin: exchange.IdentityOf(r).Admin}
 	exchange.WriteJSON(w, http.StatusOK, console.Queues(s.opt.Examiner, query))
-	return nil
-}
-
-func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	system, err := exchange.YesNoOf("system", q)
-	if err != nil {
-		return err
-	}
-	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
-	exchange.WriteJSON(w, http.StatusOK, s.queueHistory.Traffic(s.opt.Manager, query))
 	return nil
 }
 
@@ -95,30 +82,6 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
 	page.Topics, page.Subscriptions = m.TreeCounts()
 	exchange.WriteJSON(w, http.StatusOK, page)
-	return nil
-}
-
-// recordHistory samples TPCOUNT and the queues until stop is called. Only a TCP port does so, since browsers cannot use the socket.
-func (s *Server) recordHistory() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	if s.opt.RequireLogin || s.opt.LoopbackAdmin {
-		running.Go(func() { s.queueHistory.Record(ctx, s.opt.Manager) })
-		running.Go(func() {
-			s.topicCounts.Record(ctx, s.opt.Clock, func() int {
-				topics, _ := s.opt.Manager.TreeCounts()
-				return topics
-			})
-		})
-	}
-	return func() {
-		cancel()
-		running.Wait()
-	}
-}
-
-func (s *Server) getTopicHistory(w http.ResponseWriter, _ *http.Request) error {
-	exchange.WriteJSON(w, http.StatusOK, s.topicCounts.Samples())
 	return nil
 }
 

@@ -32,9 +32,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
-	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/server/web/messaging"
 	"github.com/qmgrd/qmgrd/internal/server/web/scriptbody"
@@ -97,9 +97,10 @@ type Options struct {
 	Diff *diff.Service
 	// Apply serves qmgrd apply. It may be nil; otherwise FlowAdmin must be set.
 	Apply *apply.Service
-	// Changes and Trace are those of the Manager. They may be nil.
+	// Changes, Trace and History are those of the Manager. They may be nil.
 	Changes *changelog.Log
 	Trace   *trace.Hub
+	History *history.History
 	// Support writes the support file. It may be nil.
 	Support SupportFunc
 	// ErrorLog is the path of AMQERR01.LOG.
@@ -140,9 +141,8 @@ type Server struct {
 	signIn     *signin.Service
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 
-	statusTurn   chan struct{} // see queueStatuses
-	topicCounts  console.History
-	queueHistory console.QueueHistory
+	statusTurn  chan struct{} // see queueStatuses
+	historyTurn chan struct{} // see readHistory
 }
 
 // New makes the door; Serve opens it.
@@ -152,7 +152,7 @@ func New(o Options) *Server {
 		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
 		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate, CheckLoginIssuer: o.CheckLoginIssuer})
-	s.statusTurn = make(chan struct{}, 1)
+	s.statusTurn, s.historyTurn = make(chan struct{}, 1), make(chan struct{}, 1)
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	routes := s.guard(s.routes())
 	s.pieces = piecewise.NewServer(routes, o.Clock, exchange.LoggedIn)
@@ -181,7 +181,6 @@ func (s *Server) wholeOrInPieces(routes http.Handler) http.Handler {
 
 // Serve answers on l until Shutdown.
 func (s *Server) Serve(l net.Listener) error {
-	defer s.recordHistory()()
 	err := s.http.Serve(l)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
@@ -264,6 +263,8 @@ func (s *Server) routes() http.Handler {
 	handle("POST /qmgrd/consequences", exchange.RequireCSRFHeader(s.postConsequences))
 	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))
 	handle("GET "+api.ChangesPath, s.getChanges)
+	handle("GET "+api.HistoryPath, s.getHistory)
+	handle("GET "+api.DepthsPath, s.getDepths)
 	handle("GET "+api.LogEntriesPath, s.getLogEntries)
 	handle("POST "+api.TracePath, exchange.RequireCSRFHeader(s.postTrace))
 	handle("GET "+api.SecurityPath, s.getSecurity)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
@@ -17,6 +18,13 @@ func (n *Node) Changes(object string) []changelog.Entry {
 	page, err := changelog.Read(filepath.Join(n.Dir(), qmdir.ErrorsDir), changelog.Query{Object: object, Limit: changelog.MaxEntries})
 	n.check(err)
 	return page.Entries
+}
+
+// History searches the history of messages with the filters of a URL query.
+func (n *Node) History(query string) (answer history.Answer) {
+	n.t.Helper()
+	n.check(json.Unmarshal(n.Request(http.MethodGet, "/qmgrd/history?"+query), &answer))
+	return answer
 }
 
 // Trace starts a trace with the filters of a URL query, and returns a function that waits for its next event.

@@ -19,6 +19,10 @@ type Event struct {
 	Count  int
 	Object string // the queue, topic, channel or flow
 	Detail string // optional; never message data
+
+	// These describe a single message to the history. They are optional.
+	MsgID, CorrelID [24]byte
+	Persistent      bool
 }
 
 // Ledger holds the counts of one queue manager. It is safe for concurrent use.

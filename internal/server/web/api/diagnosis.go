@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 )
 
 // topLimit bounds an answer: that of some hundred thousand queues.
@@ -40,6 +41,18 @@ func (c *Client) Top(ctx context.Context, last *Top) (*Top, error) {
 func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page, error) {
 	query := url.Values{"object": {q.Object}, "limit": {fmt.Sprint(q.Limit)}, "since": {fmt.Sprint(max(q.Since.UnixMilli(), 0))}}
 	return fetch[changelog.Page](ctx, c, get(ChangesPath, query))
+}
+
+// History searches the history of messages. query is in the form of history.ParseQuery.
+func (c *Client) History(ctx context.Context, query url.Values) (history.Answer, error) {
+	answer, err := fetch[history.Answer](ctx, c, get(HistoryPath, query))
+	return answer, orOlderRelease(err, unknownPath)
+}
+
+// Depths returns the history of a queue's depth, or only that of TPCOUNT if the query names no queue.
+func (c *Client) Depths(ctx context.Context, query url.Values) (history.Depths, error) {
+	depths, err := fetch[history.Depths](ctx, c, get(DepthsPath, query))
+	return depths, orOlderRelease(err, unknownPath)
 }
 
 // ErrorLog does what the reader's Read would do on the queue manager's machine.

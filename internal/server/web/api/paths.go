@@ -7,6 +7,8 @@ package api
 const (
 	BackupPath        = "/qmgrd/backup"
 	BranchesPath      = "/qmgrd/branches"
+	HistoryPath       = "/qmgrd/history"
+	DepthsPath        = "/qmgrd/history/depth"
 	ChangesPath       = "/qmgrd/changes"
 	ChannelsPath      = "/qmgrd/channels"
 	CommandServerPath = "/qmgrd/cmdserv"

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 )
 
 // Queue is the state of a local queue. Puts and Gets count from the start of the queue manager.
@@ -40,11 +41,11 @@ type Queue struct {
 
 // QueueQuery selects a page of queues.
 type QueueQuery struct {
-	Name          string        // one queue; overrides Match and System
-	Match         string        // part of the name, or a pattern with *, in any case
-	System        bool          // include all SYSTEM queues
-	Sort          string        // "depth", "bytes", "age", "rate" or "name"
-	History       *QueueHistory // for "rate"
+	Name          string           // one queue; overrides Match and System
+	Match         string           // part of the name, or a pattern with *, in any case
+	System        bool             // include all SYSTEM queues
+	Sort          string           // "depth", "bytes", "age", "rate" or "name"
+	History       *history.History // for "rate". Without one, the totals since the start decide
 	Offset, Limit int
 	Admin         bool // the caller may see what consumers select
 }
@@ -78,8 +79,10 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 	case "bytes":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	case "rate":
-		recent := query.History.recentMessages(all)
-		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(recent[b.Name], recent[a.Name]) })
+		recent := query.History.Recent()
+		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int {
+			return cmp.Or(cmp.Compare(recent[b.Name], recent[a.Name]), cmp.Compare(b.Puts+b.Gets, a.Puts+a.Gets))
+		})
 	case "age":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -148,6 +149,11 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	b := &bulk{messageCursor: x, bulkRequest: req, s: s, actor: actorOf(r), batch: x.c.NewBatch(), groups: map[api.DeadLetterCount]int{}}
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
+	}
+	if name == "delete" {
+		x.c.ActAsOperator(history.Delete)
+	} else if action.options == removing {
+		x.c.ActAsOperator(history.Move)
 	}
 	b.retrier = dlq.Retrier{Conn: x.c, Source: x.h, Batch: b.batch}
 	if req.DryRun {

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -230,6 +231,7 @@ func (s *Service) postRetry(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
+	x.c.ActAsOperator(history.Move)
 	if _, err = x.next(r.Context(), 0); err == nil {
 		err = dlq.Retry(r.Context(), x.c, x.h)
 	}

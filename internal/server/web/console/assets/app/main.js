@@ -5,6 +5,7 @@ import { onCommandButton } from './command.js';
 import { connectionsView } from './connections.js';
 import { h } from './dom.js';
 import { flowsView, flowView } from './flows.js';
+import { historyView } from './history.js';
 import { logView } from './log.js';
 import { manualView } from './manual.js';
 import { messageView } from './message.js';
@@ -22,7 +23,7 @@ import { button } from './widgets.js';
 /** @type {{label: string, key?: string, views: Record<string, (view: View) => void>}[]} A tab opens its first view. */
 const sections = [
   { label: 'Overview', views: { overview: overviewView } },
-  { label: 'Queues', views: { queues: queuesView, queue: queueView, message: messageView } },
+  { label: 'Queues', views: { queues: queuesView, queue: queueView, message: messageView, history: historyView } },
   { label: 'Topics', views: { topics: topicsView } },
   { label: 'Network', views: { network: networkView } },
   { label: 'Flows', views: { flows: flowsView, flow: flowView } },

@@ -2,6 +2,7 @@
 import { get, queryString, send } from './api.js';
 import { h } from './dom.js';
 import { count, dateTime } from './format.js';
+import { eventList } from './history.js';
 import { bar, button, card, columns, fields, queueLink, stack } from './widgets.js';
 
 /**
@@ -10,11 +11,15 @@ import { bar, button, card, columns, fields, queueLink, stack } from './widgets.
  *   headers?: {name: string, fields: [string, string][]}[], binary: boolean, body: string, truncated: boolean}} Message
  */
 
+/** @param {string} id In hexadecimal. */
+const isSet = id => /[1-9a-f]/i.test(id);
+
 /** @param {View} view */
 export function messageView(view) {
   const queue = view.params.get('queue') ?? '', content = stack();
   const summary = h('p', { class: 'muted' }, 'On ', queueLink(queue));
-  view.show('Message', summary, content);
+  const id = view.params.get('messageId') ?? '';
+  view.show('Message', summary, content, ...isSet(id) ? [eventList(view, { msgid: id })] : []);
   view.attempt(async () => {
     /** @type {Message} */
     const m = await get('qmgrd/message', Object.fromEntries(view.params));

@@ -12,14 +12,15 @@ import { Pager } from './pager.js';
 import { explainButton, putButton } from './put.js';
 import { marks, readElsewhere, sizeText } from './queue-usage.js';
 import { Traffic } from './traffic.js';
-import { bar, stack, table } from './widgets.js';
+import { bar, link, stack, table } from './widgets.js';
 
 /** @import { View } from './view.js' */
 
 /** @param {View} view */
 export function queueView(view) {
   const name = view.params.get('name') ?? '', clear = h('span');
-  view.show(name, bar(putButton(name), explainButton('queue', name), clear, objectLink('qlocal', name, 'Attributes')),
+  view.show(name, bar(putButton(name), explainButton('queue', name), clear, objectLink('qlocal', name, 'Attributes'),
+    link('history', { queue: name }, 'History')),
     state(view, name, clear), messageList(view, name), handles(view, name), changeList(view, { object: name }));
 }
 

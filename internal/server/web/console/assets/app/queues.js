@@ -31,7 +31,7 @@ export function queuesView(view) {
   };
   view.show('Queues', charts,
     filters(apply, match, h('label', {}, 'Sort by ', sort), h('label', {}, system, ' All SYSTEM queues'),
-      link('object', { kind: 'qlocal' }, 'Create…')), routes, list, pager.element);
+      link('object', { kind: 'qlocal' }, 'Create…'), link('history', {}, 'Find a message')), routes, list, pager.element);
   const reloadRoutes = view.load(async () => {
     const found = query.match ? await findRoutes(nameTest(query.match)) : [];
     return () => update(routes, routeTable(found));

@@ -1,0 +1,163 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// maxPoints is twice the minutes of two days. Of an older or longer period, Depths returns hours.
+const maxPoints = 2 * 2 * 24 * 60
+
+// Point has the total depth of some queues, and their puts and gets during the seconds before.
+type Point struct {
+	Time    time.Time `json:"time"`
+	Seconds float64   `json:"seconds"` // 0 for the first point after a start
+	Depth   uint64    `json:"depth"`   // the highest of an hour
+	Puts    uint64    `json:"puts"`
+	Gets    uint64    `json:"gets"`
+	Topics  uint64    `json:"tpcount"`
+}
+
+// Depths is the history of some queues' depths and rates.
+type Depths struct {
+	Points   []Point  `json:"points"`            // oldest first
+	Omitted  int      `json:"omitted,omitempty"` // samples that kept only busier queues
+	Growth   *Growth  `json:"growth,omitempty"`
+	Coverage Coverage `json:"coverage"`
+}
+
+// Growth is a rise of the depth.
+type Growth struct {
+	Began   Point `json:"began"` // the last point before it
+	Reached Point `json:"reached"`
+}
+
+// Depths adds up the named queues for the period of a query. Without names, the points still have TPCOUNT.
+func (r Reader) Depths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
+	since, until := q.period()
+	var d Depths
+	var chains [shareCount]chain
+	for _, kind := range []shareKind{minutes, hours} {
+		var points []Point
+		var err error
+		chains[kind], err = r.scan(ctx, kind, func(h header, payload []byte) bool {
+			if len(payload) == 0 || h.to < since {
+				return true
+			}
+			s, valid := parseSample(payload, queues)
+			switch {
+			case !valid || s.time < since || s.time > until:
+			case s.partial && len(s.queues) < len(queues): // the total may be too low
+				d.Omitted++
+			default:
+				points = append(newest(points, maxPoints-1), s.point())
+			}
+			return valid
+		})
+		if err != nil {
+			return d, err
+		}
+		if kind == minutes && len(points) == maxPoints {
+			until = points[0].Time.UnixMicro() - 1
+		} else if chains[kind].begun {
+			until = min(until, chains[kind].from-1)
+		}
+		d.Points = append(points, d.Points...)
+	}
+	d.Coverage = coverageOf(q.Since, q.Until, chains[minutes], chains[hours])
+	if from := chains[hours].start(); !from.IsZero() && (d.Coverage.From.IsZero() || from.Before(d.Coverage.From)) {
+		d.Coverage.From = from
+	}
+	d.Coverage.Describe(time.UTC)
+	d.Growth = growthOf(d.Points)
+	return d, nil
+}
+
+// Depths is Reader.Depths with a last point for the present.
+func (h *History) Depths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
+	d, err := h.Reader(ctx).Depths(ctx, queues, q)
+	now := h.opt.Clock.Now()
+	if err != nil || !q.Until.IsZero() && q.Until.Before(now) || now.Before(q.Since) {
+		return d, err
+	}
+	s := h.sampler.measure(now, nil)
+	s.queues = slices.DeleteFunc(s.queues, func(a Activity) bool { return !queues[a.Queue] })
+	if !s.partial || len(s.queues) == len(queues) {
+		d.Points = append(d.Points, s.point())
+		d.Growth = growthOf(d.Points)
+	}
+	return d, nil
+}
+
+func (s *sample) point() Point {
+	p := Point{Time: micros(s.time), Seconds: float64(s.length) / 1e6, Topics: s.topics}
+	for _, a := range s.queues {
+		p.Depth, p.Puts, p.Gets = p.Depth+a.Depth, p.Puts+a.Puts, p.Gets+a.Gets
+	}
+	return p
+}
+
+// growthOf returns the rise to the present depth or, if that is small beside the highest, the rise to that. It is nil if there is none.
+func growthOf(points []Point) *Growth {
+	top := 0
+	for i, p := range points {
+		if p.Depth >= points[top].Depth {
+			top = i
+		}
+	}
+	if last := len(points) - 1; last > top && points[last].Depth > points[top].Depth/10 {
+		if g := riseTo(points); g != nil {
+			return g
+		}
+	}
+	return riseTo(points[:min(top+1, len(points))])
+}
+
+// riseTo finds the rise that ends with the last point. It begins where the depth was last near its lowest.
+func riseTo(points []Point) *Growth {
+	if len(points) < 2 {
+		return nil
+	}
+	end, lowest := len(points)-1, points[0].Depth
+	for _, p := range points {
+		lowest = min(lowest, p.Depth)
+	}
+	depth := points[end].Depth
+	if depth == lowest {
+		return nil
+	}
+	start := end
+	for points[start].Depth > lowest+(depth-lowest)/20 {
+		start--
+	}
+	for start > 0 && points[start-1].Depth < points[start].Depth {
+		start--
+	}
+	for points[end-1].Depth == depth {
+		end--
+	}
+	return &Growth{points[start], points[end]}
+}
+
+// Summary says in words when the depth began to grow.
+func (d *Depths) Summary(zone *time.Location) string {
+	at := func(p Point) string { return p.Time.In(zone).Format("2006-01-02 15:04 MST") }
+	if len(d.Points) == 0 {
+		return "No depth is recorded for this period."
+	}
+	text := "The depth did not grow in this period."
+	if g := d.Growth; g != nil {
+		began := "began to grow after " + at(g.Began)
+		if g.Began.Time.Equal(d.Points[0].Time) && g.Began.Depth > 0 {
+			began = "has grown since this period began at " + at(g.Began)
+		}
+		text = fmt.Sprintf("The depth %s, from %d, and reached %d at %s.", began, g.Began.Depth, g.Reached.Depth, at(g.Reached))
+	}
+	last := d.Points[len(d.Points)-1]
+	if text += fmt.Sprintf(" At %s it was %d.", at(last), last.Depth); d.Omitted > 0 {
+		text += fmt.Sprintf(" %s kept only busier queues.", counted(uint64(d.Omitted), "sample"))
+	}
+	return text
+}

@@ -1,0 +1,36 @@
+package console
+
+import (
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
+)
+
+// Traffic is the total depth of some queues, and their puts and gets per second. Each point is a time and a value.
+type Traffic struct {
+	Depth [][2]float64 `json:"depth"`
+	Puts  [][2]float64 `json:"puts"`
+	Gets  [][2]float64 `json:"gets"`
+}
+
+// Names returns the queues that a query selects now.
+func (query QueueQuery) Names(m *qmgr.Manager) map[string]bool {
+	names := map[string]bool{}
+	for _, q := range query.matching(reportedQueues(m), diagnosis.DeadLetterQueues(m)) {
+		names[q.Name] = true
+	}
+	return names
+}
+
+// TrafficOf turns points of the history into those of charts.
+func TrafficOf(points []history.Point) Traffic {
+	t := Traffic{[][2]float64{}, [][2]float64{}, [][2]float64{}}
+	for _, p := range points {
+		at := float64(p.Time.UnixMilli())
+		if t.Depth = append(t.Depth, [2]float64{at, float64(p.Depth)}); p.Seconds > 0 {
+			t.Puts = append(t.Puts, [2]float64{at, float64(p.Puts) / p.Seconds})
+			t.Gets = append(t.Gets, [2]float64{at, float64(p.Gets) / p.Seconds})
+		}
+	}
+	return t
+}

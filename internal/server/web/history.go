@@ -1,0 +1,130 @@
+package web
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/console"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+)
+
+// historyEventBytes is what an event adds to an answer, with its part of the reply.
+const historyEventBytes = 2 << 10
+
+// readHistory lets one request read at a time, which bounds their memory and leaves the other CPUs to messages.
+func readHistory[T any](s *Server, r *http.Request, read func() (T, error)) (result T, err error) {
+	select {
+	case s.historyTurn <- struct{}{}:
+		defer func() { <-s.historyTurn }()
+		return read()
+	case <-r.Context().Done():
+		return result, r.Context().Err()
+	}
+}
+
+// historyQuery reads the parameters, and limits the query to what the caller may see.
+func (s *Server) historyQuery(r *http.Request) (history.Query, error) {
+	if s.opt.History == nil {
+		return history.Query{}, exchange.Refuse("MQWB9110E", "the history is off; remove Enabled=NO from the History stanza of qm.ini, and restart")
+	}
+	q, err := history.ParseQuery(r.URL.Query())
+	if err != nil {
+		return q, exchange.Refuse("MQWB9104E", "%v", err)
+	}
+	q.Limit = max(min(q.Limit, s.opt.Manager.Alarm.Rows(historyEventBytes)), 1)
+	if exchange.IdentityOf(r).Admin {
+		return q, nil
+	}
+	id, err := s.connectedIdentity(r)
+	if err != nil {
+		return q, err
+	}
+	viewer := executor.NewViewer(s.opt.Manager, id)
+	q.Sees = func(queue, topic string) bool {
+		if queue == "" {
+			return viewer.Has(access.Need{Type: "TOPIC", Topic: topic, Auth: auth.Subscribe})
+		}
+		return viewer.Has(access.Need{Type: "QUEUE", Name: queue, Auth: auth.Browse})
+	}
+	switch {
+	case q.Queue != "" && !q.IsGeneric() && !q.Sees(q.Queue, ""):
+		return q, notAuthorized("user %s needs BROWSE authority over queue %s", id.User, exchange.Clip(q.Queue))
+	case q.Queue == "" && r.URL.Path == api.DepthsPath && !s.opt.Manager.Access().HasQmgrAuthority(id, auth.Display):
+		return q, notAuthorized("user %s needs DSP authority over queue manager %s", id.User, s.opt.Name)
+	}
+	return q, nil
+}
+
+// getHistory serves qmgrd history and the console.
+func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
+	q, err := s.historyQuery(r)
+	if err != nil {
+		return err
+	}
+	answer, err := readHistory(s, r, func() (history.Answer, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, answer)
+	}
+	return err
+}
+
+// getDepths serves qmgrd history --depth and the console.
+func (s *Server) getDepths(w http.ResponseWriter, r *http.Request) error {
+	q, err := s.historyQuery(r)
+	if err != nil {
+		return err
+	}
+	queues, err := q.DepthQueues()
+	if err != nil {
+		return exchange.Refuse("MQWB9104E", "%v", err)
+	}
+	depths, err := readHistory(s, r, func() (history.Depths, error) { return s.opt.History.Depths(r.Context(), queues, q) })
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, depths)
+	}
+	return err
+}
+
+// chartPoints returns the recent points with which a live chart of the console begins.
+func (s *Server) chartPoints(r *http.Request, queues map[string]bool, period time.Duration) ([]history.Point, error) {
+	if s.opt.History == nil {
+		return nil, nil
+	}
+	depths, err := readHistory(s, r, func() (history.Depths, error) {
+		return s.opt.History.Reader(r.Context()).Depths(r.Context(), queues, history.Query{Since: s.opt.Clock.Now().Add(-period)})
+	})
+	return depths.Points, err
+}
+
+func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	system, err := exchange.YesNoOf("system", q)
+	if err != nil {
+		return err
+	}
+	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
+	points, err := s.chartPoints(r, query.Names(s.opt.Manager), time.Hour)
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, console.TrafficOf(points))
+	}
+	return err
+}
+
+// getTopicHistory returns pairs of a time in Unix milliseconds and TPCOUNT.
+func (s *Server) getTopicHistory(w http.ResponseWriter, r *http.Request) error {
+	points, err := s.chartPoints(r, nil, 24*time.Hour)
+	if err != nil {
+		return err
+	}
+	counts := make([][2]int64, len(points))
+	for i, p := range points {
+		counts[i] = [2]int64{p.Time.UnixMilli(), int64(p.Topics)}
+	}
+	exchange.WriteJSON(w, http.StatusOK, counts)
+	return nil
+}

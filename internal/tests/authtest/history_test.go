@@ -1,0 +1,40 @@
+package authtest
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+func TestHistoryOfAQueueNeedsTheAuthorityToBrowseIt(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.MQSC(`ALTER QMGR CONNAUTH(FILE)
+DEFINE QLOCAL(ORDERS) DEFPSIST(YES) STREAMQ(PAYROLL)
+DEFINE QLOCAL(PAYROLL)
+DEFINE TOPIC(T) TOPICSTR('salaries') DEFPSIST(YES)
+DEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(T) DEFPSIST(YES)
+SET AUTHREC OBJTYPE(QMGR) GROUP('clerks') AUTHADD(CONNECT)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) GROUP('clerks') AUTHADD(BROWSE)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('clerks') AUTHADD(PUT,GET,INQ,DSP)`)
+	r.addUser("clerk", "clerks")
+	r.addUser("chief", "mqm")
+	for _, queue := range []string{"ORDERS", "NEWS"} {
+		r.PutMessage(queue, mq.NewText("secret"))
+	}
+	get := func(status int, user, query string) string {
+		return r.send(status, r.browser(), r.request(user, "GET", "/qmgrd/history"+query, nil))
+	}
+	contains(t, get(200, "chief", ""), "ORDERS", "PAYROLL", "salaries")
+	for _, query := range []string{"", "?queue=ORDERS", "?queue=*"} {
+		answer := get(200, "clerk", query)
+		contains(t, answer, "put on ORDERS", `"restricted":true`)
+		lacks(t, answer, "PAYROLL", "salaries", "secret")
+	}
+	lacks(t, get(200, "clerk", "?topic=salaries")+get(200, "clerk", "?queue=PAY*"), `"op"`)
+	contains(t, get(200, "clerk", "/depth?queue=ORDERS"), `"depth":1`)
+	for _, query := range []string{"?queue=PAYROLL", "/depth?queue=PAYROLL", "/depth"} {
+		get(403, "clerk", query)
+	}
+	get(400, "clerk", "/depth?queue=PAY*")
+}
