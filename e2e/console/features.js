@@ -313,6 +313,27 @@ test('the network page and the overview list the instances of a replicated queue
   await see(other, 'section', /Active instance (alpha|beta|gamma)/, 'Active, in sync', 'Replica, in sync');
 });
 
+test('the history shows a message that has gone, as text', async () => {
+  qm.mqsc('DEFINE QLOCAL(PAST) DEFPSIST(YES)', `DEFINE SUB(PAST) TOPICSTR('${MARKUP}') DEST(PAST)`);
+  qm.run(['publish', qm.name, MARKUP, '--persistent'], 'gone');
+  await open(page, 'queue?name=PAST');
+  await page.locator('a[href^="#message?"]').click();
+  await see(page, 'main', 'published on topic', 'put on PAST', MARKUP, 'The history covers');
+  const [, id] = page.url().match(/messageId=(\w+)/) ?? [];
+  qm.run(['get', qm.name, 'PAST']);
+  await page.reload();
+  await see(page, 'main', 'got from PAST');
+  await open(page, 'queues');
+  await page.getByRole('link', { name: 'Find a message' }).click();
+  await page.getByRole('searchbox', { name: /Identifier/ }).fill(id);
+  await page.keyboard.press('Enter');
+  await see(page, 'main', 'put on PAST', 'got from PAST', MARKUP);
+  await open(page, 'history?msgid=0102');
+  await see(page, 'main', 'does not show that no such message was put', 'The history covers');
+  await open(page, 'history?queue=PAST');
+  await page.locator('[aria-label="Depth over time"] polyline').waitFor({ state: 'attached' });
+});
+
 test('a chart starts with the history of the queue manager', async () => {
   const opened = Date.now();
   const [reply] = await Promise.all([page.waitForResponse('**/qmgrd/queues/history*'), open(page, 'queue?name=BANK')]);

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -12,14 +13,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // What the core reports to package history, from the places where it reports to the trace. A put or get that is to be recorded
 // carries a history.Note, which becomes an entry when its unit of work ends. A trace.Event would cost several times as much.
 
-// maxInspected is the longest message that is read only to learn its identifiers.
-const maxInspected = 64 << 10
+const (
+	maxInspected = 64 << 10 // the longest message that is read only to learn its identifiers
+	smallBacklog = 8 << 20  // bytes of nonpersistent messages on a queue that are taken to be in memory
+)
 
 // mayKeep is the only test that an ordinary nonpersistent message passes.
 func (t *tracer) mayKeep(md *mqi.MD) bool {
@@ -213,13 +215,26 @@ func (t *tracer) recordOutcome(outcome history.Outcome, e *effects) {
 	}
 }
 
+// noteDirect records the gets of puts that another member of the group has taken directly, because that member makes none.
+func (t *tracer) noteDirect(puts []putRef) {
+	for _, p := range puts {
+		if p.noted != nil {
+			got := *p.noted
+			got.Op, got.InUnit, got.Party = history.Get, false, directDelivery
+			t.history.Record(t.clock.Now(), history.Committed, &got)
+		}
+	}
+}
+
+var directDelivery = history.NewParty("direct delivery", "", "")
+
 // noteOfQueued returns a note for a message that nobody has read. If mayRead is false, it has only the hashes of the identifiers.
-func (q *Queue) noteOfQueued(op history.Op, slot uint32, mayRead func(seq store.Seq) bool) *history.Note {
+func (q *Queue) noteOfQueued(op history.Op, slot uint32, mayRead func(index.Entry) bool) *history.Note {
 	var e index.Entry
 	q.under(func() { e = q.msgs.At(slot) })
 	now := q.m.opt.Clock.Now()
 	var n *history.Note
-	if q.shared == nil && e.Size <= maxInspected && mayRead(e.Seq) {
+	if q.shared == nil && e.Size <= maxInspected && mayRead(e) {
 		q.inspect(slot, e.Seq, func(head *msghead.Head, body []byte) { n = newNote(op, q.obj.Name, &head.MD, body, now) })
 	}
 	if n == nil {
@@ -230,12 +245,19 @@ func (q *Queue) noteOfQueued(op history.Op, slot uint32, mayRead func(seq store.
 	return n
 }
 
-// noteExpiries gives notes to the gets of a unit that removes expired messages. A get may be waiting for it, so it reads no disk.
+// noteExpiries gives notes to the gets of a unit that removes expired messages. A get may be waiting for it, so it avoids the disk.
 func (q *Queue) noteExpiries(u *uow) {
 	if q.m.tracer.history == nil {
 		return
 	}
-	inMemory := func(seq store.Seq) bool { return q.m.opt.Store.InMemory(q.qid, seq) }
+	var backlog int64
+	q.under(func() { _, backlog = q.msgs.Nonpersistent() })
+	inMemory := func(e index.Entry) bool {
+		if e.Logged() {
+			return q.m.opt.Store.InMemory(q.qid, e.Seq)
+		}
+		return backlog <= smallBacklog && !membudget.Short()
+	}
 	for i := range u.gets {
 		u.gets[i].noted, u.noted = q.noteOfQueued(history.Expire, u.gets[i].slot, inMemory), true
 	}
@@ -252,7 +274,7 @@ func (t *tracer) noteRecovered(branches []branch) {
 
 func notePrepared(e *effects) {
 	note := func(op history.Op, q *Queue, slot uint32) *history.Note {
-		n := q.noteOfQueued(op, slot, func(store.Seq) bool { return true })
+		n := q.noteOfQueued(op, slot, func(index.Entry) bool { return true })
 		n.InUnit, e.noted = true, true
 		return n
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // startHistory gives the rig a history, which outlasts a restart. It returns a function that checks the events since its last call.
@@ -17,13 +18,16 @@ func (r *rig) startHistory(s history.Settings) (expect func(want string)) {
 	h.Start(history.Source{Topics: func() int { return 0 }, EachQueue: func(func(history.Activity)) {}})
 	r.t.Cleanup(func() { _ = h.Close() })
 	r.opt.History = h
-	r.reopen()
+	r.restart(store.Immediate)
 	return func(want string) {
 		r.t.Helper()
 		answer, err := h.Reader(bg).Events(bg, history.Query{Since: r.clk.Now()})
 		r.check(err)
 		var got []string
 		for _, e := range answer.Events {
+			if e.Queue == "SYSTEM.ADMIN.QMGR.EVENT" { // the rig lacks it, so a stop discards its event
+				continue
+			}
 			got = append(got, strings.TrimSpace(e.Op+" "+e.Queue+" "+string(e.Outcome)))
 			if e.MsgID == "" {
 				r.t.Errorf("no MsgId: %+v", e)
@@ -44,19 +48,19 @@ func TestHistoryHasTheOutcomeOfWorkThatWasPreparedBeforeARestart(t *testing.T) {
 		r.branchWork(c, x)
 		wantXA(t, c.XAPrepare(bg, x), XAOK)
 		expect("")
-		r.reopen()
+		r.restart(store.Immediate)
 		if c = r.xaConnect(); outcome == "commit" {
 			wantXA(t, c.XACommit(bg, x, TMNoFlags), XAOK)
 		} else {
 			wantXA(t, c.XARollback(bg, x), XAOK)
 		}
-		expect(strings.ReplaceAll("get A X, put B X, put B X", "X", outcome))
+		expect(strings.ReplaceAll("get A X, put B X", "X", outcome)) // the other put is nonpersistent
 	}
 }
 
 func TestHistoryFollowsTheFastPathsOfChosenQueuesOnly(t *testing.T) {
 	for chosen, want := range map[string]string{"Q": "put Q, get Q, put Q, get Q", "OTHER": ""} {
-		r := newRig(t)
+		r := newRig(t, onDisk)
 		r.define("QLOCAL", "Q")
 		expect := r.startHistory(history.Settings{Queues: []string{chosen}})
 		getter, h := r.keeps("Q"), r.openQ(r.c, "Q", mqi.MQOO_OUTPUT)
@@ -69,11 +73,11 @@ func TestHistoryFollowsTheFastPathsOfChosenQueuesOnly(t *testing.T) {
 }
 
 func TestHistoryHasAMessageThatItsUnitGetsBack(t *testing.T) {
-	r := newRig(t)
+	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	expect := r.startHistory(history.Settings{})
 	h := r.openQ(r.c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
-	r.put(r.c, h, "own", mqi.MQPMO_SYNCPOINT, func(md *mqi.MD) { md.Persistence = mqi.MQPER_PERSISTENT })
+	r.put(r.c, h, "own", mqi.MQPMO_SYNCPOINT, persistent)
 	r.clk.Advance(time.Millisecond)
 	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "own")
 	r.check(r.c.Commit(bg))

@@ -114,6 +114,9 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 	w.tracePaths()
 	m.tracer.outcome(trace.Commit, w.gets, w.targets)
 	m.tracer.recordOutcome(history.Committed, &effects{gets: w.gets, puts: w.targets})
+	if w.direct {
+		m.tracer.noteDirect(w.targets)
+	}
 	for _, g := range w.gets {
 		g.q.under(func() { g.q.remove(g.slot) })
 	}

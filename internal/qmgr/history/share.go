@@ -23,7 +23,7 @@ func (k shareKind) String() string {
 
 func (k shareKind) ofMessages() bool { return k <= routine }
 
-// minFree is the free space below which the share gives way. The store refuses puts only further down.
+// minFree is the free space below which the share gives way. It leaves room for the store's margins and a log segment.
 func (k shareKind) minFree() uint64 {
 	if k == routine || k == volatileLosses {
 		return 256 << 20

@@ -9,8 +9,7 @@ import (
 func TestHistoryOfAQueueNeedsTheAuthorityToBrowseIt(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
-	r.MQSC(`ALTER QMGR CONNAUTH(FILE)
-DEFINE QLOCAL(ORDERS) DEFPSIST(YES) STREAMQ(PAYROLL) REPLACE
+	r.MQSC(`DEFINE QLOCAL(ORDERS) DEFPSIST(YES) STREAMQ(PAYROLL) REPLACE
 DEFINE QLOCAL(PAYROLL)
 DEFINE TOPIC(T) TOPICSTR('salaries') DEFPSIST(YES)
 DEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(T) DEFPSIST(YES)
@@ -22,6 +21,7 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('clerks') AUTHADD(PUT,GET,INQ,
 	for _, queue := range []string{"ORDERS", "NEWS"} {
 		r.PutMessage(queue, mq.NewText("secret"))
 	}
+	r.MQSC("ALTER QMGR CONNAUTH(FILE)")
 	get := func(status int, user, query string) string {
 		return r.send(status, r.browser(), r.request(user, "GET", "/qmgrd/history"+query, nil))
 	}

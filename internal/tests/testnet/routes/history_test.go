@@ -102,8 +102,11 @@ func TestHistoryOfIntraGroupQueuing(t *testing.T) {
 	a, b := startPair(t)
 	a.MQSC("DEFINE QREMOTE(FAR) RNAME(IN) RQMNAME(B)")
 	b.MQSC("DEFINE QLOCAL(IN)")
-	checkStories(t, a.Node, "FAR", b.Node, "IN", exactly(strings.ReplaceAll("A put X backout, A put X, B get X, B put IN, B get IN backout, B get IN",
-		"X", "SYSTEM.QSG.TRANSMIT.QUEUE")))
+	checkStories(t, a.Node, "FAR", b.Node, "IN", func(story string) bool {
+		story = strings.ReplaceAll(story, "SYSTEM.QSG.TRANSMIT.QUEUE", "X")
+		story = strings.Replace(story, "A get X", "B get X", 1) // direct delivery
+		return story == "A put X backout, A put X, B get X, B put IN, B get IN backout, B get IN"
+	})
 }
 
 func TestHistoryOfAnAggregation(t *testing.T) {
