@@ -314,13 +314,14 @@ test('the network page and the overview list the instances of a replicated queue
 });
 
 test('the history shows a message that has gone, as text', async () => {
-  qm.mqsc('DEFINE QLOCAL(PAST) DEFPSIST(YES)', `DEFINE SUB(PAST) TOPICSTR('${MARKUP}') DEST(PAST)`);
-  qm.run(['publish', qm.name, MARKUP, '--persistent'], 'gone');
+  qm.mqsc(`DEFINE QLOCAL(PAST)\nDEFINE SUB(PAST) TOPICSTR('past${MARKUP}') DEST(PAST)`);
+  qm.qmgrd('publish', [`past${MARKUP}`, '--persistent'], 'gone');
+  qm.mqsc('DELETE SUB(PAST)');
   await open(page, 'queue?name=PAST');
   await page.locator('a[href^="#message?"]').click();
   await see(page, 'main', 'published on topic', 'put on PAST', MARKUP, 'The history covers');
   const [, id] = page.url().match(/messageId=(\w+)/) ?? [];
-  qm.run(['get', qm.name, 'PAST']);
+  qm.qmgrd('get', ['PAST']);
   await page.reload();
   await see(page, 'main', 'got from PAST');
   await open(page, 'queues');

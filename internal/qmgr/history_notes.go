@@ -78,7 +78,7 @@ func (c *Conn) CausedBy(msgID mqi.ID) (before mqi.ID) {
 }
 
 func (u *uow) notePut(p *putRef, md *mqi.MD, body []byte, now time.Time) {
-	p.noted, u.noted = newNote(history.Put, p.q.obj.Name, md, body, now), true
+	p.noted, u.noted = newNote(history.Put, p.q.obj.Name, md, body, now), u.noted+1
 }
 
 // noteOperatorsPut gives a note to a put that would otherwise have none.
@@ -160,7 +160,7 @@ func (t *tracer) recordNow(n *history.Note) {
 // addNote keeps an event that belongs to no put or get until the unit ends. n may be nil.
 func (u *uow) addNote(n *history.Note) {
 	if n != nil {
-		u.notes, u.noted = append(u.notes, n), true
+		u.notes, u.noted = append(u.notes, n), u.noted+1
 	}
 }
 
@@ -259,7 +259,7 @@ func (q *Queue) noteExpiries(u *uow) {
 		return backlog <= smallBacklog && !membudget.Short()
 	}
 	for i := range u.gets {
-		u.gets[i].noted, u.noted = q.noteOfQueued(history.Expire, u.gets[i].slot, inMemory), true
+		u.gets[i].noted, u.noted = q.noteOfQueued(history.Expire, u.gets[i].slot, inMemory), u.noted+1
 	}
 }
 
@@ -275,7 +275,7 @@ func (t *tracer) noteRecovered(branches []branch) {
 func notePrepared(e *effects) {
 	note := func(op history.Op, q *Queue, slot uint32) *history.Note {
 		n := q.noteOfQueued(op, slot, func(index.Entry) bool { return true })
-		n.InUnit, e.noted = true, true
+		n.InUnit, e.noted = true, e.noted+1
 		return n
 	}
 	for i, p := range e.puts {

@@ -109,7 +109,7 @@ func (p *putting) send() error {
 	if rc := p.stageIfMemoryAllows(); rc != 0 {
 		return p.failure(rc)
 	}
-	if u := p.unit; u != nil && (u.noted || p.c.byOperator || p.c.m.opt.Trace.Observed()) {
+	if u := p.unit; u != nil && (u.noted > 0 || p.c.byOperator || p.c.m.opt.Trace.Observed()) {
 		if p.c.byOperator {
 			p.noteOperatorsPut()
 		}

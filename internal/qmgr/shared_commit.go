@@ -108,7 +108,7 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 	if outcome != nil {
 		m.tracer.outcome(trace.Backout, nil, w.targets)
 		m.tracer.recordOutcome(history.BackedOut, &effects{puts: w.targets})
-		m.withdraw(&uow{effects: effects{gets: w.gets, noted: true}})
+		m.withdraw(&uow{effects: effects{gets: w.gets, noted: len(w.gets)}})
 		return
 	}
 	w.tracePaths()

@@ -135,7 +135,10 @@ func (u *uow) get(g getRef) {
 	if !g.shared() {
 		u.tx.Remove(g.q.qid, g.seq, g.pers)
 	}
-	u.gets, u.noted = append(u.gets, g), u.noted || g.noted != nil
+	u.gets = append(u.gets, g)
+	if g.noted != nil {
+		u.noted++
+	}
 }
 
 // begun returns the connection's unit of work, starting one.

@@ -32,7 +32,7 @@ type effects struct {
 	detours  []detour         // puts that move if an XA branch commits in one phase
 	tracked  []*missed.Copy   // copies for subscriptions that are behind
 	notes    []*history.Note  // events that belong to none of the puts and gets
-	noted    bool             // it may have a note, there or in a put or get
+	noted    int              // notes that were made, there or for a put or get
 	lost     lostPuts         // if there are any, the unit must not commit
 
 	// These count against limits until the unit ends.
@@ -70,15 +70,15 @@ type getRef struct {
 type Mark struct {
 	ops int // of uow.tx; the other fields measure those of effects
 
-	puts, gets, retained, sent, fired, discards, detours, tracked, notes, lost, n int
-	retainedBytes, topicBytes                                                     int64
+	puts, gets, retained, sent, fired, discards, detours, tracked, notes, noted, lost, n int
+	retainedBytes, topicBytes                                                            int64
 }
 
 // Since is m after everything before base was committed.
 func (m Mark) Since(base Mark) Mark {
 	return Mark{m.ops - base.ops, m.puts - base.puts, m.gets - base.gets, m.retained - base.retained, m.sent - base.sent,
 		m.fired - base.fired, m.discards - base.discards, m.detours - base.detours, m.tracked - base.tracked, m.notes - base.notes,
-		m.lost - base.lost, m.n - base.n, m.retainedBytes - base.retainedBytes, m.topicBytes - base.topicBytes}
+		m.noted - base.noted, m.lost - base.lost, m.n - base.n, m.retainedBytes - base.retainedBytes, m.topicBytes - base.topicBytes}
 }
 
 // After is m, made in a unit of work that began at base, as counted from where base is counted.
@@ -87,7 +87,7 @@ func (m Mark) After(base Mark) Mark { return m.Since(Mark{}.Since(base)) }
 // mark returns the end of the effects.
 func (e *effects) mark() Mark {
 	return Mark{0, len(e.puts), len(e.gets), len(e.retained), len(e.sent), len(e.fired), len(e.discards), len(e.detours),
-		len(e.tracked), len(e.notes), e.lost.n, e.n, e.retainedBytes, e.topicBytes}
+		len(e.tracked), len(e.notes), e.noted, e.lost.n, e.n, e.retainedBytes, e.topicBytes}
 }
 
 // join appends other effects.
@@ -100,7 +100,7 @@ func (e *effects) join(o *effects) {
 	e.discards = append(e.discards, o.discards...)
 	e.detours = append(e.detours, o.detours...)
 	e.tracked = append(e.tracked, o.tracked...)
-	e.notes, e.noted = append(e.notes, o.notes...), e.noted || o.noted
+	e.notes, e.noted = append(e.notes, o.notes...), e.noted+o.noted
 	if o.lost.n > 0 {
 		e.lost = lostPuts{e.lost.n + o.lost.n, cmp.Or(e.lost.first, o.lost.first)}
 	}
@@ -121,7 +121,7 @@ func (e *effects) cut(at Mark) effects {
 		detours:       cutSlice(&e.detours, at.detours),
 		tracked:       cutSlice(&e.tracked, at.tracked),
 		notes:         cutSlice(&e.notes, at.notes),
-		noted:         e.noted,
+		noted:         cutCount(&e.noted, at.noted),
 		lost:          e.lost.cut(at.lost),
 		n:             cutCount(&e.n, at.n),
 		retainedBytes: cutCount(&e.retainedBytes, at.retainedBytes),
@@ -210,7 +210,7 @@ func (u *uow) reveal(m *Manager) {
 	if m.hasShared(u) { // the group has committed the other shared work
 		m.commitLateCopies(u)
 	}
-	if u.noted {
+	if u.noted > 0 {
 		m.tracer.recordOutcome(history.Committed, &u.effects)
 	}
 	for _, e := range u.discards {
@@ -311,7 +311,7 @@ func (u *uow) giveBack(m *Manager) {
 		return
 	}
 	m.tracer.outcome(trace.Backout, u.gets, u.puts)
-	if u.noted {
+	if u.noted > 0 {
 		m.tracer.recordOutcome(history.BackedOut, &u.effects)
 	}
 	u.tx.FreeSpilled()

@@ -163,6 +163,9 @@ func TestEveryRouteChecksItsCaller(t *testing.T) {
 		if strings.Contains(path, "/message/retry") {
 			path += "&messageId=01"
 		}
+		if strings.HasPrefix(path, "/qmgrd/history") { // it refuses parameters that it does not know
+			path = strings.TrimSuffix(path, "&topic=t&ack=no&wait=1")
+		}
 		public := openToAnyone.MatchString(pattern)
 		app := public || openToApp.MatchString(pattern)
 		for user, allowed := range map[string]bool{"": public, "app": app, "monitor": app || openToMonitor.MatchString(pattern), "admin": true} {

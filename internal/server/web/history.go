@@ -29,17 +29,22 @@ func readHistory[T any](s *Server, r *http.Request, read func() (T, error)) (res
 
 // historyQuery reads the parameters, and limits the query to what the caller may see.
 func (s *Server) historyQuery(r *http.Request) (history.Query, error) {
-	if s.opt.History == nil {
-		return history.Query{}, exchange.Refuse("MQWB9110E", "the history is off; remove Enabled=NO from the History stanza of qm.ini, and restart")
-	}
 	q, err := history.ParseQuery(r.URL.Query())
 	if err != nil {
 		return q, exchange.Refuse("MQWB9104E", "%v", err)
 	}
 	q.Limit = max(min(q.Limit, s.opt.Manager.Alarm.Rows(historyEventBytes)), 1)
-	if exchange.IdentityOf(r).Admin {
-		return q, nil
+	if !exchange.IdentityOf(r).Admin {
+		q, err = s.restrictHistory(r, q)
 	}
+	if err == nil && s.opt.History == nil {
+		err = exchange.Refuse("MQWB9110E", "the history is off; remove Enabled=NO from the History stanza of qm.ini, and restart")
+	}
+	return q, err
+}
+
+// restrictHistory applies the authority of a caller who is not an administrator.
+func (s *Server) restrictHistory(r *http.Request, q history.Query) (history.Query, error) {
 	id, err := s.connectedIdentity(r)
 	if err != nil {
 		return q, err
