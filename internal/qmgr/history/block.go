@@ -73,7 +73,8 @@ func parseBlock(data []byte) (h header, payload []byte, intact bool) {
 		return h, nil, false
 	}
 	timeAt := func(offset int) int64 { return int64(le.Uint64(data[offset:])) }
-	h = header{sequence: le.Uint32(data[8:]), from: timeAt(20), to: timeAt(28), lost: loss{int64(le.Uint32(data[16:])), timeAt(36), timeAt(44)},
+	h = header{sequence: le.Uint32(data[8:]), from: timeAt(20), to: timeAt(28),
+		lost:  loss{int64(le.Uint32(data[16:])), timeAt(36), timeAt(44)},
 		final: flags&finalBlock != 0, hashed: flags&hashedBlock != 0}
 	payload = data[headerSize:][:length]
 	return h, payload, isTime(h.from) && isTime(h.to) && isTime(h.lost.from) && isTime(h.lost.to) &&

@@ -68,7 +68,8 @@ func (e *encoder) append(b []byte, now int64, outcome Outcome, n *Note) []byte {
 		flags |= flag(hasCause, !p.Cause.IsZero() && p.Cause != n.MsgID && n.Op != Get)
 	}
 	if d := n.Detail; d != nil {
-		texts[openedText], texts[destinationText], texts[destinationQMgrText], texts[reasonText] = d.Opened, d.Destination, d.DestinationQMgr, d.Reason
+		texts[openedText], texts[reasonText] = d.Opened, d.Reason
+		texts[destinationText], texts[destinationQMgrText] = d.Destination, d.DestinationQMgr
 		flags |= flag(hasCount, d.Count > 0)
 	}
 	switch {

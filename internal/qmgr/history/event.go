@@ -109,5 +109,5 @@ func counted(n uint64, noun string) string {
 }
 
 // NotFound is what an answer without events says before its coverage.
-const NotFound = "No recorded event matches. That does not show that no such message was put: the history lacks what is outside its period " +
-	"or in a gap, work that is not committed yet, and most events of nonpersistent messages."
+const NotFound = "No recorded event matches. That does not show that no such message was put: the history lacks what is outside its " +
+	"period or in a gap, work that is not committed yet, and most events of nonpersistent messages."

@@ -68,7 +68,8 @@ func New(o Options) *History {
 	if o.Off {
 		return nil
 	}
-	h := &History{opt: o, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), flushes: make(chan chan heads), stop: make(chan struct{})}
+	h := &History{opt: o, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), flushes: make(chan chan heads),
+		stop: make(chan struct{})}
 	size := cmp.Or(o.Size, DefaultSize)
 	sizes := [shareCount]int64{losses: size / 4, volatileLosses: size / 8, routine: size / 8 * 5, minutes: minutesSize, hours: hoursSize}
 	for i := range h.shares {

@@ -81,7 +81,8 @@ func (r *rig) start(size int64) {
 	r.History = New(Options{Settings: Settings{Size: size}, Dir: r.dir, FS: r.disk, Clock: clock.Real(), Memory: 1 << 30,
 		MemoryShort: r.short.Load, Report: func(error) { r.reports.Add(1) }})
 	began := time.Now()
-	r.Start(Source{Topics: func() int { return 7 }, EachQueue: func(visit func(Activity)) { r.queues(int(time.Since(began).Minutes()), visit) }})
+	each := func(visit func(Activity)) { r.queues(int(time.Since(began).Minutes()), visit) }
+	r.Start(Source{Topics: func() int { return 7 }, EachQueue: each})
 	synctest.Wait()
 }
 
@@ -221,7 +222,8 @@ func TestFloodsKeepToTheSizeAndSpareRareEvents(t *testing.T) {
 		for round := 1; round <= 30; round++ {
 			r.record(Put, round*10_000, 5000)
 			for i := range 1000 {
-				r.Record(time.Now(), Committed, &Note{Op: Expire, Queue: "Q", MsgID: id(round*10_000 + 5000 + i), Time: time.Now().UnixMicro()})
+				r.Record(time.Now(), Committed, &Note{Op: Expire, Queue: "Q", MsgID: id(round*10_000 + 5000 + i),
+					Time: time.Now().UnixMicro()})
 			}
 			time.Sleep(time.Second)
 		}
@@ -275,8 +277,9 @@ func TestEntriesReadBackAsWritten(t *testing.T) {
 	var want []entry
 	e.reset()
 	for range 500 {
-		n := &Note{Op: Put, MsgID: someID(), CorrelID: someID(), Queue: text(), Topic: text(), Subscription: text(), Time: random.Int64N(1 << 50),
-			Bytes: random.Uint32(), Party: &Party{names: text(), Cause: id(3)}, Detail: &Detail{text(), text(), text(), text(), random.IntN(3)}}
+		n := &Note{Op: Put, MsgID: someID(), CorrelID: someID(), Queue: text(), Topic: text(), Subscription: text(),
+			Time: random.Int64N(1 << 50), Bytes: random.Uint32(), Party: &Party{names: text(), Cause: id(3)},
+			Detail: &Detail{text(), text(), text(), text(), random.IntN(3)}}
 		ended, d := random.Int64N(1<<50), n.Detail
 		payload = e.append(payload, ended, Committed, n)
 		want = append(want, entry{op: Put, time: n.Time, ended: ended, bytes: uint64(n.Bytes), count: uint64(d.Count), msgID: n.MsgID,
@@ -307,7 +310,8 @@ func TestStoryFollowsRepliesCausesAndHashesWithinAuthority(t *testing.T) {
 		}
 		binary.LittleEndian.PutUint32(unread.MsgID[:], msghead.HashID(&reply))
 		for _, n := range []Note{{Op: Put, Queue: "IN", MsgID: id(1)}, {Op: Put, Queue: "IN", MsgID: id(9)},
-			{Op: Put, Queue: "REQUEST", MsgID: id(2), Party: &Party{Cause: id(1)}}, {Op: Put, Queue: "REPLY", MsgID: id(3), CorrelID: id(2)}, unread} {
+			{Op: Put, Queue: "REQUEST", MsgID: id(2), Party: &Party{Cause: id(1)}},
+			{Op: Put, Queue: "REPLY", MsgID: id(3), CorrelID: id(2)}, unread} {
 			time.Sleep(time.Second)
 			n.Time = time.Now().UnixMicro()
 			r.Record(time.Now(), Committed, &n)

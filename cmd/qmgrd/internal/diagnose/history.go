@@ -135,7 +135,8 @@ func (s *historySources) each(e *cli.Env, asJSON bool, do func(*cli.Env, *histor
 		if source.name == "" {
 			source.name = name
 			if source.client, err = cli.Reach(s.dataDir, name); err == nil && !source.client.Remote() {
-				source.files = history.Reader{FS: vfs.OS(), Dir: filepath.Join(paths.Dir(paths.Locate(s.dataDir, name), name), history.Folder)}
+				dir := paths.Dir(paths.Locate(s.dataDir, name), name)
+				source.files = history.Reader{FS: vfs.OS(), Dir: filepath.Join(dir, history.Folder)}
 			}
 		}
 		if source.client == nil { // the first call has reported why
@@ -250,7 +251,8 @@ func (s *historySources) printEvents(e *cli.Env, parameters url.Values, q histor
 			_ = cli.WriteJSON(out, event, "") // Flush returns the error
 		}
 		for _, source := range answers {
-			_ = cli.WriteJSON(out, placedCoverage{place: source.place(), Op: "coverage", More: source.answer.More, Coverage: source.answer.Coverage}, "")
+			last := placedCoverage{place: source.place(), Op: "coverage", More: source.answer.More, Coverage: source.answer.Coverage}
+			_ = cli.WriteJSON(out, last, "")
 		}
 	} else if len(answers) > 0 {
 		s.printStory(out, events, q)

@@ -42,7 +42,8 @@ func printDepths(e *cli.Env, s *historySource, parameters url.Values, asJSON boo
 		for _, p := range d.Points {
 			_ = cli.WriteJSON(out, placedPoint{s.place(), p}, "") // Flush returns the error
 		}
-		_ = cli.WriteJSON(out, placedCoverage{place: s.place(), Op: "coverage", More: d.Omitted > 0, Coverage: d.Coverage, Growth: d.Growth}, "")
+		last := placedCoverage{place: s.place(), Op: "coverage", More: d.Omitted > 0, Coverage: d.Coverage, Growth: d.Growth}
+		_ = cli.WriteJSON(out, last, "")
 		return out.Flush()
 	}
 	if q.Queue == "" {
@@ -92,5 +93,6 @@ func drawChart(out io.Writer, title string, points []history.Point, value func(h
 		axis += map[bool]string{true: "─", false: "?"}[has]
 	}
 	const layout = "2006-01-02 15:04"
-	fmt.Fprintf(out, "%s\n%*s  %s%*s\n", axis, len(label), "", start.Local().Format(layout), chartColumns-len(layout), end.Local().Format(layout))
+	fmt.Fprintf(out, "%s\n%*s  %s%*s\n", axis, len(label), "", start.Local().Format(layout),
+		chartColumns-len(layout), end.Local().Format(layout))
 }

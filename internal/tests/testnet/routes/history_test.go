@@ -93,8 +93,8 @@ func TestHistoryOfAHierarchy(t *testing.T) {
 	a.MQSC("DEFINE TOPIC(T) TOPICSTR('news')\nDEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(T)")
 	b.MQSC("ALTER QMGR PARENT(A)\nDEFINE QLOCAL(IN)\nDEFINE SUB(S) TOPICSTR('news') DEST(IN)")
 	a.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "TOPICSTR(news)")
-	checkStories(t, a, "NEWS", b, "IN", exactly("A publish backout, A put B backout, A publish, A put B, A get B, B put SYSTEM.INTER.QMGR.PUBS, "+
-		"B get SYSTEM.INTER.QMGR.PUBS, B publish, B put IN, B get IN backout, B get IN"))
+	checkStories(t, a, "NEWS", b, "IN", exactly("A publish backout, A put B backout, A publish, A put B, A get B, "+
+		"B put SYSTEM.INTER.QMGR.PUBS, B get SYSTEM.INTER.QMGR.PUBS, B publish, B put IN, B get IN backout, B get IN"))
 }
 
 func TestHistoryOfIntraGroupQueuing(t *testing.T) {

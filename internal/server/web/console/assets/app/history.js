@@ -49,7 +49,8 @@ function depthCharts(view, queue) {
     const rates = key => points.filter(p => p.seconds >= 1).map(p => [Date.parse(p.time), p[key] / p.seconds]);
     return () => update(charts, columns(
       chart('Depth', { label: 'queued', tone: 'accent', points: points.map(p => [Date.parse(p.time), p.depth]) }),
-      chart('Messages per second', { label: 'in', tone: 'accent', points: rates('puts') }, { label: 'out', tone: 'good', points: rates('gets') })),
+      chart('Messages per second', { label: 'in', tone: 'accent', points: rates('puts') },
+        { label: 'out', tone: 'good', points: rates('gets') })),
     muted(reply.coverage.notes));
   });
   return stack(h('div', { class: 'bar' }, period), charts);
