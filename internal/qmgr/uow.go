@@ -131,7 +131,14 @@ func (u *uow) encode(h *msghead.Head) []byte {
 	return u.heads.Copy(u.scratch)
 }
 
+// manyGets is the size at which a unit of work makes room for a whole batch.
+const manyGets = 128
+
 func (u *uow) get(g getRef) {
+	if len(u.gets) == manyGets { // append would copy a long batch several more times
+		u.tx.Grow(3 * manyGets)
+		u.gets = slices.Grow(u.gets, 3*manyGets)
+	}
 	if !g.shared() {
 		u.tx.Remove(g.q.qid, g.seq, g.pers)
 	}
