@@ -8,6 +8,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // Every way in which a flow drops a message is recorded here or in unprotected.go. docs/reference/message-loss.md lists them.
@@ -56,10 +58,10 @@ func notWired(terminal string) string {
 	return "the " + terminal + " terminal is not wired; to discard such messages, wire it to a TRACE node"
 }
 
-// discardOnCommit records messages that are gone if the unit of work commits.
-func (s *session) discardOnCommit(reason discard.Reason, count int) {
-	if s.conn != nil && count > 0 {
-		s.conn.DiscardOnCommit(discard.Event{Reason: reason, Count: count, Object: s.appl})
+// discardOnCommit records a message that is gone if the unit of work commits.
+func (s *session) discardOnCommit(reason discard.Reason, md *mqi.MD) {
+	if s.conn != nil {
+		s.conn.DiscardOnCommit(qmgr.DiscardOf(reason, s.appl, md))
 	}
 }
 
@@ -70,7 +72,9 @@ func (w *worker) account(source string, messages ...aggr.Reply) error {
 		return nil
 	}
 	if !w.stranded() {
-		w.session.discardOnCommit(discard.FlowNoOutput, len(messages))
+		for i := range messages {
+			w.session.discardOnCommit(discard.FlowNoOutput, &messages[i].MD)
+		}
 		return nil
 	}
 	for _, m := range messages {
@@ -85,7 +89,9 @@ func (w *worker) account(source string, messages ...aggr.Reply) error {
 // failure had only the last reply. The others are discarded only if it has discarded that one.
 func (w *worker) accountAbandoned() error {
 	if !w.accounted && !w.stranded() {
-		w.session.discardOnCommit(discard.FlowNoOutput, len(w.abandoned))
+		for i := range w.abandoned {
+			w.session.discardOnCommit(discard.FlowNoOutput, &w.abandoned[i].MD)
+		}
 		return nil
 	}
 	for _, m := range w.abandoned {
@@ -133,7 +139,7 @@ func (g *getter) setAside(w *worker, r *getRequest) {
 		w.unprotected = append(w.unprotected, m)
 	case g.outsideSyncpoint(r):
 		if !m.Persistent() || !w.rescue(m) {
-			w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowFailed, Count: 1, Object: w.flow.graph.Name})
+			w.flow.engine.qm.Discarded(qmgr.DiscardOf(discard.FlowFailed, w.flow.graph.Name, &m.MD))
 		}
 	case !m.Persistent():
 		_, err = w.session.keepOrDiscard(m.source, m.Reply, discard.FlowFailed)
@@ -148,5 +154,5 @@ func (g *getter) setAside(w *worker, r *getRequest) {
 func (w *worker) replyDropped() {
 	w.accounted = true
 	w.got.settle()
-	w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowClientGone, Count: 1, Object: w.flow.graph.Name})
+	w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowClientGone, Count: 1, Object: w.flow.graph.Name, Persistent: w.persistent})
 }

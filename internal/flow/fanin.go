@@ -84,7 +84,7 @@ func (f *fanIn) propagate(w *worker, o *aggr.Outcome, a assembly) error {
 	outer := w.hasResult
 	defer func() { w.hasResult = outer }()
 	w.hasResult = outer || o.Result != aggr.Unknown
-	defer w.session.causedBy(o.ID)() // the MsgId of its stored requests, which the input message has caused
+	defer w.session.causedBy(o.ID).End() // the MsgId of its stored requests, which the input message has caused
 	return w.propagate(f.node, resultTerminals[o.Result], a)
 }
 

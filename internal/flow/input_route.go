@@ -30,7 +30,7 @@ func (r *reader) route(g *getRequest, consumed bool) error {
 	if follower := r.flow.engine.opt.Traces.Follower(); follower != nil {
 		w.traceContext, _ = follower.ContextOf(g.Queue, g.MD, nil, g.Data)
 	}
-	defer w.session.causedBy(g.MD.MsgID)()
+	defer w.session.causedBy(g.MD.MsgID).End()
 	w.inputIdentity = g.MD.ApplIdentityData
 	a, err := r.parse(g)
 	_, trackErr := w.track(a) // until the message ends

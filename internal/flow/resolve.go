@@ -99,8 +99,8 @@ func (r *resolution) timeOut(fan *fanIn) bool {
 func (r *resolution) discard(e *Engine) {
 	lease := e.newLease(r.ctx, "RESOLVE AGGR")
 	defer lease.release()
-	r.remove(lease, func(*aggr.Reply) error {
-		lease.discardOnCommit(discard.FlowResolved, 1)
+	r.remove(lease, func(reply *aggr.Reply) error {
+		lease.discardOnCommit(discard.FlowResolved, &reply.MD)
 		return nil
 	})
 }

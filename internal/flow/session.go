@@ -50,14 +50,12 @@ func (s *session) connect() (err error) {
 	return err
 }
 
-// causedBy tells the history for which message the session puts, until end is called.
-func (s *session) causedBy(msgID mqi.ID) (end func()) {
-	conn := s.conn
-	if conn == nil || msgID.IsZero() {
-		return func() {}
+// causedBy tells the history for which message the session puts, until End is called.
+func (s *session) causedBy(msgID mqi.ID) qmgr.Cause {
+	if s.conn == nil || msgID.IsZero() {
+		return qmgr.Cause{}
 	}
-	outer := conn.CausedBy(msgID)
-	return func() { conn.CausedBy(outer) }
+	return s.conn.CausedBy(msgID)
 }
 
 func (s *session) reserve(size int) error {

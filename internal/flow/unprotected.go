@@ -124,7 +124,7 @@ func (w *worker) dispose(cause error, interrupted bool) {
 		switch {
 		case !kept:
 			w.flow.logf(zerolog.ErrorLevel, w.owner, "message %X is discarded, because it was not got under syncpoint: %v", m.MD.MsgID[:], cause)
-			w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowFailed, Count: 1, Object: w.flow.graph.Name})
+			w.flow.engine.qm.Discarded(qmgr.DiscardOf(discard.FlowFailed, w.flow.graph.Name, &m.MD))
 		case mover.Reason(cause) == mqi.MQRC_CALL_INTERRUPTED:
 			w.flow.logf(zerolog.WarnLevel, w.owner, "message %X may also reach its destination; check before you retry it: %v", m.MD.MsgID[:], cause)
 		}

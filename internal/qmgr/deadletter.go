@@ -136,7 +136,9 @@ func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error)
 		defer c.m.leftover(u)
 	}
 	if MayDiscard(&msg.MD, msg.Reason) {
-		u.discardMessage(discard.ReportOption, name, &head.MD)
+		event := DiscardOf(discard.ReportOption, name, &head.MD)
+		event.OfTopic = msg.To.Topic != ""
+		u.discards = append(u.discards, event)
 	} else {
 		outcome, err = c.m.deadLetters.dispose(u, &undelivered{head: head, body: msg.Data, to: msg.To, reason: msg.Reason, Policy: msg.Policy,
 			canBackOut: sync})

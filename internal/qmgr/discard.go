@@ -39,3 +39,25 @@ func (u *uow) discardMessage(reason discard.Reason, object string, md *mqi.MD) {
 func (q *Queue) discarded(reason discard.Reason, n int) {
 	q.m.Discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name})
 }
+
+// dropCount counts the messages that a deleted or reset queue drops in one step, so that they are reported together.
+type dropCount struct {
+	why        discard.Reason
+	count      int
+	persistent bool // some were
+}
+
+func (d *dropCount) add(why discard.Reason, logged bool) {
+	d.why, d.count, d.persistent = why, d.count+1, d.persistent || logged
+}
+
+// report records the messages, if there are any. The caller may hold q.mu.
+func (d *dropCount) report(q *Queue) {
+	if d.count == 0 {
+		return
+	}
+	q.m.Discarded(discard.Event{Reason: d.why, Count: d.count, Object: q.obj.Name, Persistent: d.persistent})
+	if d.why == discard.Cleared {
+		q.m.tracer.noteClear(q.obj.Name, byReset, d.count)
+	}
+}

@@ -58,12 +58,13 @@ func (m *Manager) putPCF(queue, format string, correlID mqi.ID, msgs ...mqi.CFMs
 	u := &uow{quiet: true}
 	defer m.leftover(u)
 	rc := mqi.RC(0)
+	dropped := discard.Event{Reason: discard.EventMessage, Count: len(msgs), Object: queue}
 	for i := range msgs {
 		var head *msghead.Head
 		if head, rc = m.ownHead(queue, format); rc != 0 {
 			break
 		}
-		head.MD.CorrelID = correlID
+		head.MD.CorrelID, dropped.Persistent = correlID, head.MD.Persistence == mqi.MQPER_PERSISTENT
 		body, err := msgs[i].Append(nil, mqi.NativeCoding(m.ccsid()))
 		if err != nil {
 			_, rc = mqi.Reason(err)
@@ -74,7 +75,6 @@ func (m *Manager) putPCF(queue, format string, correlID mqi.ID, msgs ...mqi.CFMs
 			break
 		}
 	}
-	dropped := discard.Event{Reason: discard.EventMessage, Count: len(msgs), Object: queue}
 	if rc != 0 {
 		m.withdraw(u)
 		m.Discarded(dropped)

@@ -125,13 +125,14 @@ func (m *Manager) discard(q *Queue, dead []index.Expired) error {
 	})
 	q.traceRemovals(u, trace.Expire, trace.Party{})
 	q.noteExpiries(u)
-	for _, d := range dead {
+	for i, d := range dead {
 		if !d.Report {
 			continue
 		}
 		rec, err := q.read(d.Slot, d.Seq)
 		if err == nil {
 			if h, err := msghead.Decode(rec.Head); err == nil {
+				u.gets[i].identify(&h.MD, rec.Body)
 				reports = append(reports, expiryReports(q, h, rec.Body)...)
 			}
 		} else if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, backend.ErrTaken) {

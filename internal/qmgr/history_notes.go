@@ -3,9 +3,9 @@ package qmgr
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -18,10 +18,7 @@ import (
 // What the core reports to package history, from the places where it reports to the trace. A put or get that is to be recorded
 // carries a history.Note, which becomes an entry when its unit of work ends. A trace.Event would cost several times as much.
 
-const (
-	maxInspected = 64 << 10 // the longest message that is read only to learn its identifiers
-	smallBacklog = 8 << 20  // bytes of nonpersistent messages on a queue that are taken to be in memory
-)
+const maxInspected = 64 << 10 // the longest message that is read only to learn its identifiers
 
 // mayKeep is the only test that an ordinary nonpersistent message passes.
 func (t *tracer) mayKeep(md *mqi.MD) bool {
@@ -67,14 +64,29 @@ func (c *Conn) ActAsOperator(action history.Op) {
 	}
 }
 
-// CausedBy tells the history for which message the connection makes its next puts, and returns the one before. Zero means none.
-func (c *Conn) CausedBy(msgID mqi.ID) (before mqi.ID) {
-	if c.m.tracer.history != nil {
-		p := *c.historyParty()
-		before, p.Cause = p.Cause, msgID
-		c.noted.Store(&p)
+// Cause is the period in which a connection puts for one message. The zero value does nothing.
+type Cause struct {
+	conn  *Conn
+	outer *history.Party
+}
+
+// CausedBy tells the history for which message the connection makes its puts, until End is called.
+func (c *Conn) CausedBy(msgID mqi.ID) Cause {
+	if c.m.tracer.history == nil {
+		return Cause{}
 	}
-	return before
+	outer := c.historyParty()
+	p := *outer
+	p.Cause = msgID
+	c.noted.Store(&p)
+	return Cause{c, outer}
+}
+
+// End restores the cause that the connection had before.
+func (c Cause) End() {
+	if c.conn != nil {
+		c.conn.noted.Store(c.outer)
+	}
 }
 
 func (u *uow) notePut(p *putRef, md *mqi.MD, body []byte, now time.Time) {
@@ -146,14 +158,19 @@ func (h *handoff) noteHandoff(from traceSource) {
 		return
 	}
 	now := t.clock.Now()
-	t.history.Record(now, history.Committed, from.describeNote(newNote(history.Put, h.q.obj.Name, &head.MD, g.msg.body, now)))
+	t.record(now, history.Committed, from.describeNote(newNote(history.Put, h.q.obj.Name, &head.MD, g.msg.body, now)))
 	t.recordNow(g.noteIfKept(from.topic))
+}
+
+// record adds an entry to the history, which must be on.
+func (t *tracer) record(now time.Time, outcome history.Outcome, n *history.Note) {
+	t.quota.Record(t.history, now, outcome, n)
 }
 
 // recordNow records an event that has taken effect. n may be nil.
 func (t *tracer) recordNow(n *history.Note) {
 	if n != nil {
-		t.history.Record(time.UnixMicro(n.Time), history.Committed, n)
+		t.record(time.UnixMicro(n.Time), history.Committed, n)
 	}
 }
 
@@ -177,7 +194,7 @@ func (c *copier) notePublication(p *publication, n int) {
 	note := newNote(history.Publish, "", &p.head.MD, p.body, time.Unix(0, began))
 	traceSource{conn: c.publisher, topic: p.topic}.describeNote(note).Details().Count = n
 	if c.u == nil { // its copies are gathered
-		t.history.Record(t.clock.Now(), history.Committed, note)
+		t.record(t.clock.Now(), history.Committed, note)
 		return
 	}
 	c.u.addNote(note)
@@ -189,7 +206,7 @@ func (t *tracer) noteRefusedCopy(e *trace.Event, md *mqi.MD) {
 		return
 	}
 	t.recordNow(&history.Note{Op: history.Refuse, MsgID: md.MsgID, CorrelID: md.CorrelID, Queue: e.Queue, Topic: e.Topic,
-		Subscription: e.Subscription, Time: t.clock.Now().UnixMicro(),
+		Subscription: e.Subscription, Time: t.clock.Now().UnixMicro(), Persistent: md.Persistence == mqi.MQPER_PERSISTENT,
 		Detail: &history.Detail{Opened: e.Opened, Destination: e.Destination, DestinationQMgr: e.DestinationQMgr, Reason: e.Reason}})
 }
 
@@ -201,7 +218,7 @@ func (t *tracer) recordOutcome(outcome history.Outcome, e *effects) {
 	now := t.clock.Now()
 	record := func(n *history.Note) {
 		if n != nil && (n.InUnit || outcome == history.Committed) {
-			t.history.Record(now, outcome, n)
+			t.record(now, outcome, n)
 		}
 	}
 	for i := range e.gets {
@@ -221,7 +238,7 @@ func (t *tracer) noteDirect(puts []putRef) {
 		if p.noted != nil {
 			got := *p.noted
 			got.Op, got.InUnit, got.Party = history.Get, false, directDelivery
-			t.history.Record(t.clock.Now(), history.Committed, &got)
+			t.record(t.clock.Now(), history.Committed, &got)
 		}
 	}
 }
@@ -245,21 +262,22 @@ func (q *Queue) noteOfQueued(op history.Op, slot uint32, mayRead func(index.Entr
 	return n
 }
 
-// noteExpiries gives notes to the gets of a unit that removes expired messages. A get may be waiting for it, so it avoids the disk.
+// noteExpiries gives notes to the gets of a unit that removes expired messages. A get may be waiting for it, so it reads only
+// persistent messages that are in memory.
 func (q *Queue) noteExpiries(u *uow) {
 	if q.m.tracer.history == nil {
 		return
 	}
-	var backlog int64
-	q.under(func() { _, backlog = q.msgs.Nonpersistent() })
-	inMemory := func(e index.Entry) bool {
-		if e.Logged() {
-			return q.m.opt.Store.InMemory(q.qid, e.Seq)
-		}
-		return backlog <= smallBacklog && !membudget.Short()
-	}
+	inMemory := func(e index.Entry) bool { return e.Logged() && q.m.opt.Store.InMemory(q.qid, e.Seq) }
 	for i := range u.gets {
 		u.gets[i].noted, u.noted = q.noteOfQueued(history.Expire, u.gets[i].slot, inMemory), u.noted+1
+	}
+}
+
+// identify completes the note of a get, if it has one, when its message has been read after all.
+func (g *getRef) identify(md *mqi.MD, body []byte) {
+	if n := g.noted; n != nil && n.Hashed {
+		g.noted = newNote(n.Op, n.Queue, md, body, time.UnixMicro(n.Time))
 	}
 }
 
@@ -286,7 +304,10 @@ func notePrepared(e *effects) {
 	}
 }
 
-// noteClear records a CLEAR QLOCAL as one entry.
+// byReset is who clears the messages that Reset discards.
+var byReset = changelog.Actor{Origin: "reset"}
+
+// noteClear records what a CLEAR QLOCAL or a reset has removed from a queue as one entry.
 func (t *tracer) noteClear(queue string, by changelog.Actor, count int) {
 	if t.history != nil && count > 0 {
 		t.recordNow(&history.Note{Op: history.Clear, Queue: queue, Time: t.clock.Now().UnixMicro(), Detail: &history.Detail{Count: count},
@@ -294,15 +315,27 @@ func (t *tracer) noteClear(queue string, by changelog.Actor, count int) {
 	}
 }
 
+// flowDiscards are the reasons whose object is a flow.
+var flowDiscards = []discard.Reason{discard.FlowFailed, discard.FlowClientGone, discard.FlowNoOutput, discard.FlowUnwired,
+	discard.FlowResolved}
+
 // noteDiscard records discarded messages that have no entry of their own.
 func (t *tracer) noteDiscard(d *discard.Event) {
 	if d.Reason == discard.NoSubscriber || t.history == nil || d.Count == 0 || d.Reason == discard.Expired || d.Reason == discard.Cleared {
 		return
 	}
-	n := history.Note{Op: history.Discard, Queue: d.Object, MsgID: d.MsgID, CorrelID: d.CorrelID, Time: t.clock.Now().UnixMicro(),
-		Persistent: d.Persistent || d.Reason == discard.QueueDeleted, Detail: &history.Detail{Reason: d.Reason.String(), Count: d.Count}}
-	if d.Reason == discard.SubscriberUnavailable {
-		n.Queue, n.Topic = "", d.Object
+	n := history.Note{Op: history.Discard, MsgID: d.MsgID, CorrelID: d.CorrelID, Time: t.clock.Now().UnixMicro(),
+		Persistent: d.Persistent, Detail: &history.Detail{Reason: d.Reason.String(), Count: d.Count}}
+	switch { // only a queue's name may be in n.Queue, because that decides who sees the entry
+	case d.Reason == discard.SubscriberUnavailable, d.OfTopic:
+		n.Topic = d.Object
+	case slices.Contains(flowDiscards, d.Reason):
+		n.Party = history.NewParty(d.Object, "", "")
+	case d.Reason == discard.FastInTransit, d.Reason == discard.FastUndeliverable,
+		d.Reason == discard.RepositoryMessage && !slices.Contains(controlQueues, d.Object):
+		n.Party = history.NewParty("", "", d.Object)
+	default:
+		n.Queue = d.Object
 	}
 	t.recordNow(&n)
 }

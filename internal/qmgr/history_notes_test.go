@@ -1,10 +1,12 @@
 package qmgr
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
@@ -82,4 +84,112 @@ func TestHistoryHasAMessageThatItsUnitGetsBack(t *testing.T) {
 	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "own")
 	r.check(r.c.Commit(bg))
 	expect("put Q commit, get Q commit")
+}
+
+// wantHistory checks the events since the last call, each as its kind, queue, count and a P if it is persistent.
+func (r *rig) wantHistory(want string) {
+	r.t.Helper()
+	answer, err := r.opt.History.Reader(bg).Events(bg, history.Query{Since: r.clk.Now()})
+	r.check(err)
+	var got []string
+	for _, e := range answer.Events {
+		if e.Queue != "SYSTEM.ADMIN.QMGR.EVENT" {
+			got = append(got, fmt.Sprintf("%s %s*%d%s", e.Op, e.Queue, e.Count, map[bool]string{true: "P"}[e.Persistent]))
+		}
+	}
+	if strings.Join(got, ", ") != want {
+		r.t.Errorf("got %q, want %s", got, want)
+	}
+	r.clk.Advance(time.Millisecond)
+}
+
+func TestHistoryCountsTheMessagesOfADeletedOrResetQueue(t *testing.T) {
+	r := newRig(t, onDisk)
+	r.startHistory(history.Settings{})
+	fill := func(change ...func(*mqi.MD)) Handle {
+		h := r.openQ(r.c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
+		r.put(r.c, h, "a", 0, change...)
+		r.put(r.c, h, "b", 0)
+		r.put(r.c, h, "c", 0)
+		r.clk.Advance(time.Millisecond)
+		return h
+	}
+	for want, change := range map[string][]func(*mqi.MD){"discard Q*3": nil, "discard Q*3P": {persistent}} {
+		r.define("QLOCAL", "Q")
+		r.close(r.c, fill(change...), 0)
+		r.ok("DELETE QLOCAL(Q) PURGE")
+		r.wantHistory(want)
+	}
+	r.define("QLOCAL", "Q")
+	h := fill()
+	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "a")
+	r.check(Reset(r.m))
+	r.wantHistory("clear Q*2")
+	r.check(r.c.Backout(bg))
+	r.wantHistory("clear Q*1")
+}
+
+func TestHistoryHasTheCopiesOfAStreamingQueue(t *testing.T) {
+	r := newRig(t, onDisk)
+	r.ok("DEFINE TOPIC(T) TOPICSTR('t')")
+	r.ok("DEFINE QALIAS(A) TARGTYPE(TOPIC) TARGET(T)")
+	r.ok("DEFINE QLOCAL(FULL) MAXDEPTH(0)")
+	r.ok("DEFINE QLOCAL(Q1) STREAMQ(A)")
+	r.ok("DEFINE QLOCAL(Q2) STREAMQ(FULL)")
+	r.startHistory(history.Settings{})
+	r.clk.Advance(time.Millisecond)
+	r.put(r.c, r.openQ(r.c, "Q1", mqi.MQOO_OUTPUT), "a", 0, persistent)
+	r.wantHistory("publish *0P, put Q1*0P")
+	r.put(r.c, r.openQ(r.c, "Q2", mqi.MQOO_OUTPUT), "a", 0, persistent)
+	r.wantHistory("put Q2*0P, refuse FULL*0P, discard FULL*1P")
+}
+
+func TestHistoryDoesNotTakeAFlowOrAChannelForAQueue(t *testing.T) {
+	r := newRig(t, onDisk)
+	r.startHistory(history.Settings{})
+	for _, reason := range append([]discard.Reason{discard.FastInTransit, discard.FastUndeliverable, discard.RepositoryMessage},
+		flowDiscards...) {
+		r.clk.Advance(time.Millisecond)
+		r.m.Discarded(DiscardOf(reason, "NAME", &mqi.MD{Persistence: mqi.MQPER_PERSISTENT}))
+		r.wantHistory("discard *1P")
+	}
+}
+
+func TestHistoryKeepsARareLossThroughAFlood(t *testing.T) {
+	r := newRig(t, onDisk)
+	r.startHistory(history.Settings{Size: 1 << 20})
+	lose := func(queue string, n int) {
+		md := mqi.MD{Persistence: mqi.MQPER_PERSISTENT}
+		copy(md.MsgID[:], fmt.Sprint(n))
+		r.m.Discarded(DiscardOf(discard.StreamCopy, queue, &md))
+	}
+	lose("RARE", 0)
+	for i := range 50_000 {
+		if lose("BUSY", i); i%1000 == 0 {
+			r.opt.History.Reader(bg) // waits for the writer
+		}
+	}
+	answer, err := r.opt.History.Reader(bg).Events(bg, history.Query{Queue: "RARE"})
+	if r.check(err); len(answer.Events) != 1 {
+		t.Errorf("got %+v, want the loss on RARE", answer.Events)
+	}
+}
+
+func TestHistoryFindsAnExpiredNonpersistentMessageWithoutReadingIt(t *testing.T) {
+	r := newRig(t, onDisk)
+	r.define("QLOCAL", "Q")
+	r.startHistory(history.Settings{})
+	h := r.openQ(r.c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
+	md := r.put(r.c, h, "brief", 0, func(md *mqi.MD) { md.Expiry = 1 })
+	r.clk.Advance(time.Second)
+	r.all(r.c, h)
+	find := func(q history.Query) []history.Event {
+		answer, err := r.opt.History.Reader(bg).Events(bg, q)
+		r.check(err)
+		return answer.Events
+	}
+	r.eventually("the expiry is found by its MsgId", func() bool { return len(find(history.Query{MsgIDs: []mqi.ID{md.MsgID}})) == 1 })
+	if list := find(history.Query{Queue: "Q"}); len(list) != 1 || list[0].MsgID != "" {
+		t.Errorf("got %+v, want one event of a message that was not read", list)
+	}
 }

@@ -142,7 +142,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 	case MayDiscard(&r.head.MD, rc):
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("queue", r.queue).Int32("rc", int32(rc)).
 			Msg("report message dropped according to its options: its user is not authorized to put it")
-		u.discardOne(discard.ReportOption, r.queue)
+		u.discardMessage(discard.ReportOption, r.queue, &r.head.MD)
 		return
 	}
 	if rc != 0 {

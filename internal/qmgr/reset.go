@@ -51,6 +51,12 @@ func Reset(m *Manager) error {
 
 // removeStale removes the stale messages that no unit of work holds.
 func removeStale(m *Manager, queues []*Object) error {
+	removed := map[string]int{}
+	defer func() {
+		for _, o := range queues {
+			m.tracer.noteClear(o.Name, byReset, removed[o.Name])
+		}
+	}()
 	for {
 		u := &uow{}
 		for _, o := range queues {
@@ -59,8 +65,12 @@ func removeStale(m *Manager, queues []*Object) error {
 		if len(u.gets) == 0 {
 			return nil
 		}
+		taken := slices.Clone(u.discards)
 		if err := m.commit(u); err != nil {
 			return storeReason("reset", m.opt.Name, err)
+		}
+		for _, e := range taken {
+			removed[e.Object] += e.Count
 		}
 	}
 }

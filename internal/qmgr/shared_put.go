@@ -131,7 +131,12 @@ func (m *Manager) commitLateCopies(u *uow) {
 		for i := 0; err != nil && i < len(w.unit.Puts); i++ {
 			p := w.unit.Puts[i]
 			if failure := m.deadLetterLateCopy(p, cmp.Or(backend.Reason(err), mqi.MQRC_UNEXPECTED_ERROR)); failure != nil {
-				m.Discarded(discard.Event{Reason: discard.Generated, Count: 1, Object: p.Queue, Detail: "retained publication: " + failure.Error()})
+				lost := discard.Event{Reason: discard.Generated, Count: 1, Object: p.Queue}
+				if head, err := msghead.Decode(p.Head); err == nil {
+					lost = DiscardOf(discard.Generated, p.Queue, &head.MD)
+				}
+				lost.Detail = "retained publication: " + failure.Error()
+				m.Discarded(lost)
 			}
 		}
 		m.finishShared(w, err)

@@ -17,7 +17,8 @@ type tracer struct {
 	discards *discard.Ledger
 
 	history     *history.History // may be nil
-	choosesSome bool             // it records some ordinary nonpersistent messages
+	quota       history.Quota
+	choosesSome bool // it records some ordinary nonpersistent messages
 }
 
 func (t *tracer) emit(e *trace.Event) { t.hub.Emit(t.clock.Now(), e) }

@@ -262,6 +262,7 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 	defer b.q.mu.Unlock()
 	b.q.wait.by = u.by
 	defer func() { b.q.wait.by = nil }()
+	var dropped dropCount
 	for b.shown < len(b.puts) {
 		p := u.puts[b.puts[b.shown]]
 		b.shown++
@@ -272,7 +273,7 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 		if why, rejected := b.q.rejects(e.Seq); rejected || u.dropsPuts {
 			late.Remove(b.q.qid, e.Seq, e.Logged())
 			b.q.dropPut(p.slot)
-			b.q.discarded(why, 1)
+			dropped.add(why, e.Logged())
 			continue
 		}
 		hidden := p.behind.hides(p)
@@ -280,6 +281,7 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 			b.q.show(p.slot, now)
 		}
 	}
+	dropped.report(b.q)
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]
 		b.removed++
@@ -348,17 +350,19 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 		b.shown++
 		b.q.dropPut(p.slot)
 	}
+	var dropped dropCount
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]
 		b.removed++
 		if why, rejected := b.q.rejects(g.seq); rejected {
 			late.Remove(b.q.qid, g.seq, g.pers)
 			b.q.remove(g.slot)
-			b.q.discarded(why, 1)
+			dropped.add(why, g.pers)
 		} else {
 			b.q.restore(g.slot)
 		}
 	}
+	dropped.report(b.q)
 }
 
 // putRemainingTriggers puts the trigger messages that did not commit with the unit: those of prepared work, which must not show

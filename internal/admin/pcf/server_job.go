@@ -285,7 +285,9 @@ func (j *job) dispose(msg mover.Undelivered, why string) {
 	}
 	obstacle := cmp.Or(err, outcome.Dropped)
 	if obstacle != nil {
-		j.c.DiscardOnCommit(discard.Event{Reason: discard.Generated, Count: 1, Object: msg.To.Queue, Detail: why})
+		lost := qmgr.DiscardOf(discard.Generated, msg.To.Queue, &msg.MD)
+		lost.Detail = why
+		j.c.DiscardOnCommit(lost)
 	}
 	if j.mute {
 		return

@@ -35,7 +35,9 @@ func (s *session) deadLetter(ctx context.Context, m *Message, why mqi.RC, fast b
 	outcome := "discarded, as its report options ask"
 	if obstacle := cmp.Or(err, result.Dropped); obstacle != nil {
 		outcome = fmt.Sprintf("nonpersistent and is dropped under NPMSPEED(FAST): %v", obstacle)
-		s.e.qm.Discarded(discard.Event{Reason: discard.FastUndeliverable, Count: 1, Object: s.name, Detail: what})
+		lost := qmgr.DiscardOf(discard.FastUndeliverable, s.name, &m.MD)
+		lost.Detail = what
+		s.e.qm.Discarded(lost)
 	} else if result.Queue != "" {
 		outcome = "put on the dead-letter queue " + result.Queue
 	}

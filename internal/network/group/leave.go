@@ -34,7 +34,7 @@ func (s *Service) Leave(ctx context.Context, force bool) error {
 	s.disconnect()
 	if !s.config.External() && !slices.ContainsFunc(s.members(), s.isPeer) {
 		for queue := range s.Entries(sharing.Queues) {
-			s.manager.Discarded(discard.Event{Reason: discard.GroupDissolved, Count: s.Depth(queue), Object: queue})
+			s.manager.Discarded(discard.Event{Reason: discard.GroupDissolved, Count: s.Depth(queue), Object: queue, Persistent: true})
 		}
 	}
 	for _, o := range s.manager.List("*", groupClasses...) {

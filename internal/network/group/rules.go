@@ -107,7 +107,7 @@ func (s *Service) Publish(old, next *objdef.Def, purge bool) error {
 	case table == sharing.Queues:
 		depth := s.Depth(d.Name)
 		if err = s.DeleteQueue(d.Name, e.Revision, purge); err == nil {
-			s.manager.Discarded(discard.Event{Reason: discard.QueueDeleted, Count: depth, Object: d.Name})
+			s.manager.Discarded(discard.Event{Reason: discard.QueueDeleted, Count: depth, Object: d.Name, Persistent: true})
 		}
 	default:
 		err = cmp.Or(s.setStructureStatus(d.Name, ""), s.Swap(table, d.Name, e.Revision, ""))

@@ -63,7 +63,7 @@ func (s *Service) recoverStructure(r *executor.Request) *attr.Reply {
 		if err != nil {
 			return executor.GroupRefusal(name, err)
 		}
-		s.manager.Discarded(discard.Event{Reason: discard.StructureRecovered, Count: n, Object: queue})
+		s.manager.Discarded(discard.Event{Reason: discard.StructureRecovered, Count: n, Object: queue, Persistent: all})
 		r.LogDiscard("QLOCAL", queue, n)
 	}
 	return cmp.Or(s.announce(r, ""), r.Success())

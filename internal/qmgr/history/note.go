@@ -2,7 +2,9 @@ package history
 
 import (
 	"strings"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -44,6 +46,8 @@ type Party struct {
 	Cause mqi.ID
 	// Action is what its gets are called if it is an operator's tool: Move, Delete or Get. It is 0 for other programs.
 	Action Op
+
+	overQuota bool // set only in the copy that Quota makes
 }
 
 // NewParty returns a party without a Cause or an Action.
@@ -87,6 +91,8 @@ func (n *Note) share(outcome Outcome) shareKind {
 	switch {
 	case outcome == BackedOut: // a poison message can repeat them without end
 		return routine
+	case n.Party != nil && n.Party.overQuota:
+		return routine
 	case n.Op == Put || n.Op == Get || n.Op == Publish:
 		byOperator := n.Party != nil && n.Party.Action != 0
 		if byOperator || n.Op == Get && n.Detail != nil && n.Detail.Reason != "" { // the get of a dead letter ends its story
@@ -97,4 +103,61 @@ func (n *Note) share(outcome Outcome) shareKind {
 		return losses
 	}
 	return volatileLosses
+}
+
+const (
+	quotaEntries = 1000 // of one kind in a quotaPeriod
+	quotaPeriod  = time.Hour
+	quotaKinds   = 4096 // that are counted apart in each share; any further ones count as one
+)
+
+// Quota keeps one busy queue from pushing the rare events of others out of the shares for losses. What exceeds it goes to the share
+// of puts and gets. The zero value is ready, and it is safe for concurrent use.
+type Quota struct {
+	mu     invariants.Mutex
+	began  time.Time
+	counts [shareCount]map[quotaKind]int
+}
+
+// quotaKind has no topic, because one full queue can lose the publications of any number of topics.
+type quotaKind struct {
+	op                         Op
+	queue, destination, reason string
+}
+
+// Record is h.Record within the quota.
+func (q *Quota) Record(h *History, now time.Time, outcome Outcome, n *Note) {
+	if share := n.share(outcome); share == routine || q.take(share, now, n) {
+		h.Record(now, outcome, n)
+		return
+	}
+	excess, party := *n, Party{}
+	if n.Party != nil {
+		party = *n.Party
+	}
+	excess.Party, party.overQuota = &party, true
+	h.Record(now, outcome, &excess)
+}
+
+// take counts a note, and reports whether it is within the quota.
+func (q *Quota) take(share shareKind, now time.Time, n *Note) bool {
+	kind := quotaKind{op: n.Op, queue: n.Queue}
+	if d := n.Detail; d != nil {
+		kind.destination, kind.reason = d.Destination, d.Reason
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if now.Sub(q.began).Abs() >= quotaPeriod {
+		q.began = now
+		clear(q.counts[:])
+	}
+	if q.counts[share] == nil {
+		q.counts[share] = map[quotaKind]int{}
+	}
+	counts := q.counts[share]
+	if len(counts) >= quotaKinds && counts[kind] == 0 {
+		kind = quotaKind{}
+	}
+	counts[kind]++
+	return counts[kind] <= quotaEntries
 }

@@ -20,9 +20,10 @@ type Event struct {
 	Object string // the queue, topic, channel or flow
 	Detail string // optional; never message data
 
-	// These describe a single message to the history. They are optional.
+	// These are for the history. The identifiers are those of a single message. Persistent says that some messages may have been.
 	MsgID, CorrelID [24]byte
 	Persistent      bool
+	OfTopic         bool // Object is a topic, although the reason usually has a queue
 }
 
 // Ledger holds the counts of one queue manager. It is safe for concurrent use.

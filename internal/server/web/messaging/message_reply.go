@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/store/spool"
 )
@@ -67,7 +68,9 @@ func (s *Service) sendText(w http.ResponseWriter, r *http.Request, x *session, r
 	}
 	_, err = w.Write(reply.tail)
 	if err = cmp.Or(err, http.NewResponseController(w).Flush()); err != nil && commit {
-		s.opt.Manager.Discarded(discard.Event{Reason: discard.ReplyFailed, Count: 1, Object: r.PathValue("q"), Detail: err.Error()})
+		lost := qmgr.DiscardOf(discard.ReplyFailed, r.PathValue("q"), &reply.md)
+		lost.Detail = err.Error()
+		s.opt.Manager.Discarded(lost)
 	}
 	return nil
 }
