@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ const (
 	GapCrash   = "crash"
 	GapDropped = "dropped"
 	GapDamaged = "damaged"
+	GapPending = "pending"
 )
 
 // maxGaps is how many an answer lists. The older ones are joined.
@@ -28,6 +30,8 @@ type Gap struct {
 	To     time.Time `json:"to,omitzero"` // zero if it has not ended
 	Reason string    `json:"reason"`      // blank for several gaps
 	Count  int64     `json:"count,omitempty"`
+	// LossesFrom is set if the gap may begin earlier for the losses, which have their own files.
+	LossesFrom time.Time `json:"lossesFrom,omitzero"`
 }
 
 // Coverage says what an answer can know.
@@ -43,19 +47,24 @@ type Coverage struct {
 	Notes []string `json:"notes"`
 }
 
-// Reader reads the files of a history. Without a History, it takes the queue manager to have stopped.
+// Reader reads the files of a history.
 type Reader struct {
-	FS    vfs.FS
-	Dir   string
-	heads *heads
+	FS  vfs.FS
+	Dir string
+	// InUse says that a process has the directory, so that files without an orderly end are no sign of a crash.
+	InUse        bool
+	heads        *heads
+	samplesSince int64 // if it is positive, files that have only older samples are skipped
 }
 
 // chain follows the headers of one share, and finds its gaps.
 type chain struct {
-	begun bool
-	from  int64
-	last  header
-	gaps  []Gap
+	kind   shareKind
+	unread bool // a file after the last block could not be read
+	begun  bool
+	from   int64
+	last   header
+	gaps   []Gap
 }
 
 func micros(t int64) time.Time { return time.UnixMicro(t).UTC() }
@@ -72,21 +81,28 @@ func (c *chain) add(h header) {
 	case h.sequence != c.last.sequence+1 || h.from != c.last.to:
 		gap.Reason = GapDamaged
 	}
-	if gap.Reason != "" {
+	if c.unread && (gap.Reason == GapStopped || c.last == header{}) {
+		gap.Reason = GapDamaged
+	}
+	if c.unread = false; gap.Reason != "" {
 		c.gaps = append(c.gaps, gap)
 	}
 	if h.lost.count > 0 {
-		c.gaps = append(c.gaps, Gap{micros(h.lost.from), micros(h.lost.to), GapDropped, h.lost.count})
+		c.gaps = append(c.gaps, Gap{From: micros(h.lost.from), To: micros(h.lost.to), Reason: GapDropped, Count: h.lost.count})
 	}
 	c.last = h
 }
 
 // end adds what follows the last block. next is nil unless the queue manager is running.
-func (c *chain) end(next *header) {
+func (c *chain) end(next *header, inUse bool) {
 	switch {
 	case next != nil && c.begun && c.last.from >= next.from && c.last.sequence >= next.sequence: // it has been written meanwhile
 	case next != nil:
 		c.add(*next)
+	case c.unread:
+		c.gaps = append(c.gaps, Gap{From: micros(c.last.to), Reason: GapDamaged})
+	case c.begun && inUse:
+		c.gaps = append(c.gaps, Gap{From: micros(c.last.to), Reason: GapPending})
 	case c.begun && !c.last.final:
 		c.gaps = append(c.gaps, Gap{From: micros(c.last.to), Reason: GapCrash})
 	}
@@ -98,26 +114,79 @@ func (r Reader) scan(ctx context.Context, kind shareKind, visit func(h header, p
 	if err != nil {
 		return c, err
 	}
+	c.kind = kind
+	skipped, from := r.olderFiles(kind, numbers)
 	var file []byte
-	for _, n := range numbers {
+	for _, n := range numbers[skipped:] {
 		if err := ctx.Err(); err != nil {
 			return c, err
 		}
-		if file, err = readFile(r.FS, fileName(r.Dir, kind, n), file); errors.Is(err, fs.ErrPermission) {
-			return c, err
-		} // after any other error, the blocks that are missing make a gap
+		file, err = readFile(r.FS, fileName(r.Dir, kind, n), wholeFile, file)
+		c.unread = c.unread || err != nil && !errors.Is(err, fs.ErrNotExist) // the writer removes old files
 		for h, payload := range blocksOf(file) {
 			if c.add(h); !visit(h, payload) {
 				c.gaps = append(c.gaps, Gap{From: micros(h.from), To: micros(h.to), Reason: GapDamaged})
 			}
 		}
 	}
+	if skipped > 0 {
+		c.from = from
+	}
 	if r.heads != nil {
-		c.end(&r.heads[kind])
+		c.end(&r.heads[kind], true)
 	} else {
-		c.end(nil)
+		c.end(nil, r.InUse)
 	}
 	return c, nil
+}
+
+// olderFiles returns how many files end before samplesSince, and when the first of them begins.
+func (r Reader) olderFiles(kind shareKind, numbers []uint64) (count int, from int64) {
+	firstBlock := func(i int) (header, bool) {
+		file, _ := readFile(r.FS, fileName(r.Dir, kind, numbers[i]), headerSize+maxSampleSize, nil) // scan finds the error
+		for h := range blocksOf(file) {
+			return h, true
+		}
+		return header{}, false
+	}
+	for i := len(numbers) - 1; i > 0 && r.samplesSince > 0; i-- {
+		if h, found := firstBlock(i); found && h.to < r.samplesSince {
+			if oldest, found := firstBlock(0); found {
+				h = oldest
+			}
+			return i, h.from
+		}
+	}
+	return 0, 0
+}
+
+// missingEnd returns the gap of a share of losses whose files lack the last run altogether.
+func (c *chain) missingEnd(first chain) []Gap {
+	if !c.kind.ofMessages() || !first.begun || c.begun && (!c.last.final || first.last.to-c.last.to < time.Second.Microseconds()) {
+		return nil
+	}
+	return []Gap{{From: micros(max(c.last.to, first.from)), To: micros(first.last.to), Reason: GapDamaged}}
+}
+
+// absorb reports whether other is the same interruption in another share, and notes if it begins earlier for losses.
+func (g *Gap) absorb(other Gap, kind shareKind) bool {
+	if g.Reason != other.Reason || g.Reason == GapDropped || g.Reason == GapDamaged {
+		return false
+	}
+	if !kind.ofMessages() {
+		return g.overlaps(other.From, other.To)
+	}
+	if !g.To.Equal(other.To) {
+		return false
+	}
+	begins := cmp.Or(g.LossesFrom, g.From)
+	if g.Reason == GapStopped {
+		begins = begins.Add(-time.Second) // the shares are closed one after another
+	}
+	if g.Reason != GapPending && other.From.Before(begins) {
+		g.LossesFrom = other.From
+	}
+	return true
 }
 
 func (c *chain) start() time.Time {
@@ -131,17 +200,20 @@ func (g Gap) overlaps(from, to time.Time) bool {
 	return (g.To.IsZero() || !g.To.Before(from)) && (to.IsZero() || !g.From.After(to))
 }
 
-// coverageOf joins the chains. A stop or a crash interrupts all of them, and the first knows best when.
+// coverageOf joins the chains. A stop or a crash interrupts all of them, but a power cut can tear each at another time.
 func coverageOf(since, until time.Time, first chain, others ...chain) Coverage {
 	c := Coverage{From: first.start()}
 	for _, one := range append([]chain{first}, others...) {
 		if to := micros(one.last.to); one.begun && to.After(c.To) {
 			c.To = to
 		}
-		known := newest(c.Gaps, 10*maxGaps)
-		for _, g := range one.gaps {
-			same := func(k Gap) bool { return k.Reason == g.Reason && k.overlaps(g.From, g.To) }
-			if g.overlaps(since, until) && (g.Reason == GapDropped || g.Reason == GapDamaged || !slices.ContainsFunc(known, same)) {
+		known := len(c.Gaps)
+		for _, g := range slices.Concat(one.gaps, one.missingEnd(first)) {
+			isNew := g.overlaps(since, until)
+			for i := max(known-10*maxGaps, 0); isNew && i < known; i++ {
+				isNew = !c.Gaps[i].absorb(g, one.kind)
+			}
+			if isNew {
 				c.Gaps = append(c.Gaps, g)
 			}
 		}
@@ -150,6 +222,9 @@ func coverageOf(since, until time.Time, first chain, others ...chain) Coverage {
 	if excess := len(c.Gaps) - maxGaps; excess > 0 {
 		joined := Gap{From: c.Gaps[0].From, To: c.Gaps[0].To}
 		for _, g := range c.Gaps[:excess+1] {
+			if !g.LossesFrom.IsZero() && g.LossesFrom.Before(joined.From) {
+				joined.From = g.LossesFrom
+			}
 			if !joined.To.IsZero() && (g.To.IsZero() || g.To.After(joined.To)) {
 				joined.To = g.To
 			}
@@ -166,6 +241,9 @@ func (c *Coverage) Describe(zone *time.Location) {
 	at := func(t time.Time) string { return t.In(zone).Format(time.DateTime + " MST") }
 	if c.Notes = nil; c.To.IsZero() {
 		c.Notes = []string{"There is no history: it is turned off, its disk is short of space, or the queue manager has not run with it."}
+		if len(c.Gaps) > 0 {
+			c.Notes = []string{"The files of the history cannot be read."}
+		}
 		return
 	}
 	if c.From.IsZero() {
@@ -181,10 +259,16 @@ func (c *Coverage) Describe(zone *time.Location) {
 	}
 	for _, g := range c.Gaps {
 		period := "after " + at(g.From)
-		if !g.To.IsZero() {
+		if !g.To.IsZero() && g.From.UnixMicro() == 0 {
+			period = "before " + at(g.To)
+		} else if !g.To.IsZero() {
 			period = "from " + at(g.From) + " to " + at(g.To)
 		}
-		c.Notes = append(c.Notes, "Gap "+period+": "+g.why()+".")
+		note := "Gap " + period + ": " + g.why() + "."
+		if !g.LossesFrom.IsZero() {
+			note += " After a power cut, dead letters, losses and operators' actions may be missing from " + at(g.LossesFrom) + "."
+		}
+		c.Notes = append(c.Notes, note)
 	}
 	if c.Restricted {
 		c.Notes = append(c.Notes, "Only the queues that you may browse and the topics to which you may subscribe are shown.")
@@ -200,7 +284,9 @@ func (g Gap) why() string {
 	case GapDropped:
 		return fmt.Sprintf("%d entries were dropped, because the disk was too slow or too full, or memory was short", g.Count)
 	case GapDamaged:
-		return "a file is damaged or missing"
+		return "a file is damaged, missing or unreadable"
+	case GapPending:
+		return "a process has the queue manager's directory, and later entries may not be written yet"
 	}
 	return "this period has several gaps; --since and --until show them"
 }

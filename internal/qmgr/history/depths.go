@@ -37,6 +37,7 @@ type Growth struct {
 // Depths adds up the named queues for the period of a query. Without names, the points still have TPCOUNT.
 func (r Reader) Depths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
 	since, until := q.period()
+	r.samplesSince = since
 	var d Depths
 	var chains [shareCount]chain
 	for _, kind := range []shareKind{minutes, hours} {
@@ -115,7 +116,7 @@ func growthOf(points []Point) *Growth {
 	return riseTo(points[:min(top+1, len(points))])
 }
 
-// riseTo finds the rise that ends with the last point. It begins where the depth was last near its lowest.
+// riseTo finds the rise that ends with the last point. It begins where the depth was last near its lowest, or last steady.
 func riseTo(points []Point) *Growth {
 	if len(points) < 2 {
 		return nil
@@ -132,13 +133,33 @@ func riseTo(points []Point) *Growth {
 	for points[start].Depth > lowest+(depth-lowest)/20 {
 		start--
 	}
-	for start > 0 && points[start-1].Depth < points[start].Depth {
-		start--
-	}
 	for points[end-1].Depth == depth {
 		end--
 	}
+	for i := end - 1; i > start; i-- {
+		if level := points[i].Depth; level <= lowest+(depth-lowest)/2 && isSteady(points[:i+1], points[end]) {
+			start = i
+		}
+	}
+	for start > 0 && points[start-1].Depth < points[start].Depth {
+		start--
+	}
 	return &Growth{points[start], points[end]}
+}
+
+// isSteady reports whether the last points hardly vary beside the rise to top, for an hour and for as long as that rise takes.
+func isSteady(points []Point, top Point) bool {
+	last := points[len(points)-1]
+	low, high := last.Depth, last.Depth
+	for _, p := range slices.Backward(points) {
+		if low, high = min(low, p.Depth), max(high, p.Depth); high-low > (top.Depth-last.Depth)/10 {
+			return false
+		}
+		if last.Time.Sub(p.Time) >= max(top.Time.Sub(last.Time), time.Hour) {
+			return true
+		}
+	}
+	return false
 }
 
 // Summary says in words when the depth began to grow.

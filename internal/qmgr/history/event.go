@@ -32,15 +32,19 @@ type Event struct {
 	Application     string    `json:"application,omitempty"`
 	User            string    `json:"user,omitempty"`
 	Channel         string    `json:"channel,omitempty"`
+	// Probable marks a clear or discard that has only a count, and has probably removed the message.
+	Probable bool `json:"probable,omitempty"`
+	// Reply marks the expiry of a reply or report whose own MsgId is not known.
+	Reply bool `json:"reply,omitempty"`
 	// Text is the event in words, without its time and identifiers. It has no control characters.
 	Text string `json:"text"`
 }
 
-func (e *entry) event() Event {
+func (e *finding) event() Event {
 	v := Event{Time: micros(e.time), Op: e.op.String(), Queue: e.texts[queueText], Opened: e.texts[openedText], Topic: e.texts[topicText],
 		Subscription: e.texts[subscriptionText], Destination: e.texts[destinationText], DestinationQMgr: e.texts[destinationQMgrText],
 		Reason: e.texts[reasonText], Count: e.count, MsgID: trace.IDText(e.msgID), CorrelID: trace.IDText(e.correlID),
-		Cause: trace.IDText(e.cause), Bytes: e.bytes, Persistent: e.flags&isPersistent != 0}
+		Cause: trace.IDText(e.cause), Bytes: e.bytes, Persistent: e.flags&isPersistent != 0, Probable: e.probable, Reply: e.reply}
 	var others string
 	v.Application, others, _ = strings.Cut(e.texts[partyText], "\x00")
 	v.User, v.Channel, _ = strings.Cut(others, "\x00")
@@ -71,6 +75,11 @@ func (e *Event) words(op Op) string {
 	verbs := [opCount][2]string{Put: {"put", " on "}, Get: {"got", " from "}, Publish: {"published"}, DeadLetter: {"dead-lettered", " to "},
 		Expire: {"expired", " on "}, Clear: {"cleared", " from "}, Discard: {"discarded", " at "}, Refuse: {"copy refused", " by "},
 		Move: {"moved", " from "}, Delete: {"deleted", " from "}}
+	if e.Probable {
+		b.WriteString("probably among ")
+	} else if e.Reply {
+		b.WriteString("a reply or report ")
+	}
 	if (op == Clear || op == Discard) && e.MsgID == "" {
 		b.WriteString(counted(e.Count, "message") + " ")
 	}

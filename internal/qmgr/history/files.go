@@ -13,8 +13,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
-// maxFileSize is that at which the next file begins. A small share has shorter files.
-const maxFileSize = 1 << 20
+const (
+	maxFileSize = 1 << 20                               // at which the next file begins. A small share has shorter files
+	wholeFile   = maxFileSize + headerSize + maxPayload // no writer can have added more
+)
 
 // files are the numbered files of one share. Blocks are added to the last, and the first is removed to stay within the limit.
 type files struct {
@@ -22,6 +24,8 @@ type files struct {
 	dir   string
 	kind  shareKind
 	limit int64
+	// mayChange is asked before each change.
+	mayChange func() error
 
 	listed bool
 	list   []fileInfo // oldest first
@@ -53,8 +57,8 @@ func fileNumbers(fsys vfs.FS, dir string, kind shareKind) (numbers []uint64, err
 	return numbers, err
 }
 
-// readFile reads into buffer. It leaves out what no writer can have added.
-func readFile(fsys vfs.FS, name string, buffer []byte) ([]byte, error) {
+// readFile reads at most limit bytes into buffer.
+func readFile(fsys vfs.FS, name string, limit int64, buffer []byte) ([]byte, error) {
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
 	if err != nil {
 		return buffer[:0], err
@@ -64,7 +68,7 @@ func readFile(fsys vfs.FS, name string, buffer []byte) ([]byte, error) {
 	if err != nil {
 		return buffer[:0], err
 	}
-	if size = min(size, maxFileSize+headerSize+maxPayload); int64(cap(buffer)) < size {
+	if size = min(size, limit); int64(cap(buffer)) < size {
 		buffer = make([]byte, size, size+size/8)
 	}
 	n, err := f.ReadAt(buffer[:size], 0)
@@ -99,13 +103,16 @@ func (f *files) free() (uint64, error) {
 	return free, err
 }
 
-// release removes the oldest files until they add up to some bytes, and returns their size.
-func (f *files) release(bytes int64) (released int64) {
+// release removes the oldest files until they add up to some bytes, and returns their size. It leaves at least keep bytes.
+func (f *files) release(bytes, keep int64) (released int64) {
 	if f.load() != nil {
 		return 0
 	}
 	for released < bytes && len(f.list) > 0 {
 		oldest := f.list[0]
+		if f.total-oldest.size < keep || f.mayChange() != nil {
+			break
+		}
 		if f.fs.Remove(fileName(f.dir, f.kind, oldest.number)) == nil { // one that cannot be removed must not stop the history
 			released += oldest.size
 		} else {
@@ -123,9 +130,12 @@ func (f *files) append(data []byte) error {
 	}
 	if excess := f.total + int64(len(data)) - f.limit; excess > 0 {
 		f.close()
-		f.release(excess)
+		f.release(excess, 0)
 	}
 	if err := f.openLast(); err != nil {
+		return err
+	}
+	if err := f.mayChange(); err != nil {
 		return err
 	}
 	last := &f.list[len(f.list)-1]
@@ -147,10 +157,16 @@ func (f *files) openLast() (err error) {
 	if f.open != nil {
 		return nil
 	}
-	if err := f.fs.MkdirAll(f.dir, 0o750); err != nil {
+	if err := f.mayChange(); err != nil {
 		return err
 	}
-	file, err := f.fs.OpenFile(fileName(f.dir, f.kind, last.number+1), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640)
+	if err := f.fs.MkdirAll(f.dir, 0o700); err != nil {
+		return err
+	}
+	if err := f.mayChange(); err != nil {
+		return err
+	}
+	file, err := f.fs.OpenFile(fileName(f.dir, f.kind, last.number+1), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		f.listed, f.list, f.total = false, nil, 0
 	}

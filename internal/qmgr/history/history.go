@@ -7,8 +7,10 @@ package history
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -25,7 +27,8 @@ const (
 
 	writeDelay = 200 * time.Millisecond // entries gather for this long
 	heartbeat  = 10 * time.Minute       // an idle share is marked as complete this often, which shortens the gap after a crash
-	patience   = time.Second            // of a stop or a reader, if a write hangs
+	stopWait   = 300 * time.Millisecond // enough for the last writes to reach the page cache of a busy machine
+	flushWait  = 5 * time.Second        // of a reader, if a write hangs
 )
 
 // Settings are the History stanza of qm.ini.
@@ -45,6 +48,10 @@ type Options struct {
 	// Memory is the process's budget, of which the buffers take a small part. They shrink while MemoryShort is true.
 	Memory      int64
 	MemoryShort func() bool
+	// SpaceForPuts returns the disk space that the store still offers to puts, if that is known. It may be nil.
+	SpaceForPuts func() (bytes uint64, known bool)
+	// Fence precedes each change of a file, and fails if another instance may have the directory. It may be nil.
+	Fence func() error
 	// Report is told when writes begin to fail.
 	Report func(error)
 }
@@ -55,12 +62,14 @@ type History struct {
 	shares  [shareCount]share
 	sampler sampler
 
-	wake    chan struct{} // a buffer is no longer empty
-	hurry   chan struct{} // a buffer has enough for a write
-	flushes chan chan heads
-	stop    chan struct{}
-	stopped chan struct{} // nil until Start
-	failing bool          // only the writer uses it
+	wake      chan struct{} // a buffer is no longer empty
+	hurry     chan struct{} // a buffer has enough for a write
+	flushes   chan chan heads
+	stop      chan struct{}
+	started   chan struct{}
+	stopped   chan struct{} // nil until Watch or Start
+	abandoned atomic.Bool   // Close has stopped waiting for the writer
+	failing   bool          // only the writer uses it
 }
 
 // New returns a History that buffers entries until Start, or nil if the settings turn it off.
@@ -69,13 +78,13 @@ func New(o Options) *History {
 		return nil
 	}
 	h := &History{opt: o, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), flushes: make(chan chan heads),
-		stop: make(chan struct{})}
+		started: make(chan struct{}), stop: make(chan struct{})}
 	size := cmp.Or(o.Size, DefaultSize)
 	sizes := [shareCount]int64{losses: size / 4, volatileLosses: size / 8, routine: size / 8 * 5, minutes: minutesSize, hours: hoursSize}
 	for i := range h.shares {
 		s := &h.shares[i]
 		s.maxBlocks = int(min(max(o.Memory/128/blockSize, minBlocks), maxBlocks))
-		s.files = files{fs: o.FS, dir: o.Dir, kind: shareKind(i), limit: sizes[i]}
+		s.files = files{fs: o.FS, dir: o.Dir, kind: shareKind(i), limit: sizes[i], mayChange: h.mayChange}
 	}
 	return h
 }
@@ -115,11 +124,25 @@ func (h *History) Start(source Source) {
 	for i := range h.shares {
 		h.shares[i].next.from = now.UnixMicro()
 	}
-	h.sampler.source, h.stopped = source, make(chan struct{})
-	go h.run()
+	h.sampler.source = source
+	close(h.started)
+	if h.stopped == nil {
+		h.stopped = make(chan struct{})
+		go h.run(nil)
+	}
 }
 
-// Close writes the last entries. If the disk does not take them at once, it leaves them to the writer and returns. h may be nil.
+// Watch makes the history give way on a short disk also between writes, and on a replica, which does not call Start.
+// It must precede Start. h may be nil.
+func (h *History) Watch() {
+	if h != nil {
+		h.stopped = make(chan struct{})
+		go h.run(h.opt.Clock.After(spaceInterval))
+	}
+}
+
+// Close writes the last entries. If the disk does not take them at once, it abandons them, and the writer begins no further change.
+// h may be nil.
 func (h *History) Close() error {
 	if h == nil || h.stopped == nil {
 		return nil
@@ -127,19 +150,62 @@ func (h *History) Close() error {
 	close(h.stop)
 	select {
 	case <-h.stopped:
-	case <-h.opt.Clock.After(patience):
+	case <-h.opt.Clock.After(stopWait):
+		h.abandoned.Store(true)
 	}
 	return nil
 }
 
-func (h *History) run() {
+var errAbandoned = errors.New("the queue manager has ended")
+
+// mayChange precedes each change of a file, because another instance can have the directory once this one has ended.
+func (h *History) mayChange() (err error) {
+	if h.opt.Fence != nil && !h.abandoned.Load() {
+		err = h.opt.Fence()
+	}
+	if h.abandoned.Load() { // the fence can block
+		return errAbandoned
+	}
+	return err
+}
+
+// awaitStart watches the disk, and reports whether Start has come before Close.
+func (h *History) awaitStart(nextCheck *<-chan time.Time) bool {
+	for {
+		select {
+		case <-*nextCheck:
+			*nextCheck = h.checkSpace()
+		case <-h.started:
+			return true
+		case <-h.stop:
+			return isClosed(h.started)
+		}
+	}
+}
+
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// run is the writer. nextCheck is nil without Watch.
+func (h *History) run(nextCheck <-chan time.Time) {
 	defer close(h.stopped)
+	if !h.awaitStart(&nextCheck) {
+		return
+	}
 	h.sample()
 	h.write(forced)
 	nextSample := h.opt.Clock.After(sampleInterval)
 	var due <-chan time.Time
 	for {
 		select {
+		case <-nextCheck:
+			nextCheck = h.checkSpace()
 		case <-h.wake:
 			if due == nil {
 				due = h.opt.Clock.After(writeDelay)
@@ -186,7 +252,7 @@ type heads [shareCount]header
 
 // write empties the buffers into the files.
 func (h *History) write(why occasion) (next heads) {
-	free, failure := h.makeWay()
+	space, failure := h.makeWay()
 	for i := range h.shares {
 		s := &h.shares[i]
 		blocks := s.take()
@@ -197,9 +263,9 @@ func (h *History) write(why occasion) (next heads) {
 		if last := len(blocks) - 1; last >= 0 {
 			blocks[last].to, blocks[last].final = now, why == final
 		}
-		if free < s.kind.minFree() {
+		if !space.admits(s.kind) {
 			s.drop(blocks)
-			failure = cmp.Or(failure, fmt.Errorf("its disk has less than %d MiB free", s.kind.minFree()>>20))
+			failure = cmp.Or(failure, errShortDisk)
 		} else {
 			failure = cmp.Or(s.store(blocks), failure)
 		}
@@ -207,29 +273,16 @@ func (h *History) write(why occasion) (next heads) {
 		next[i] = s.next
 		next[i].to = max(now, s.next.from)
 	}
-	if failure != nil && !h.failing {
+	if failure != nil && !h.failing && !h.abandoned.Load() {
 		h.opt.Report(fmt.Errorf("the history of messages is not written: %w", failure))
 	}
 	h.failing = failure != nil
 	return next
 }
 
-// makeWay removes the oldest files while the disk is short, and returns its free space.
-func (h *History) makeWay() (free uint64, err error) {
-	if free, err = h.shares[routine].free(); err != nil {
-		return 0, err
-	}
-	for _, kind := range []shareKind{routine, volatileLosses, minutes, hours, losses} {
-		if least := kind.minFree(); free < least {
-			free += uint64(h.shares[kind].release(int64(least - free)))
-		}
-	}
-	return free, nil
-}
-
-// flush returns nil if the writer does not answer in time. The files then seem to end in a gap.
+// flush returns nil if the writer does not answer in time.
 func (h *History) flush(ctx context.Context) *heads {
-	reply, flushes, late := make(chan heads, 1), h.flushes, h.opt.Clock.After(5*patience)
+	reply, flushes, late := make(chan heads, 1), h.flushes, h.opt.Clock.After(flushWait)
 	for {
 		select {
 		case flushes <- reply:
@@ -248,5 +301,6 @@ func (h *History) flush(ctx context.Context) *heads {
 
 // Reader returns a reader that sees everything recorded so far.
 func (h *History) Reader(ctx context.Context) Reader {
-	return Reader{FS: h.opt.FS, Dir: h.opt.Dir, heads: h.flush(ctx)}
+	heads := h.flush(ctx)
+	return Reader{FS: h.opt.FS, Dir: h.opt.Dir, InUse: !isClosed(h.stopped), heads: heads}
 }

@@ -65,6 +65,7 @@ type rig struct {
 	dir     string
 	short   atomic.Bool
 	reports atomic.Int32
+	forPuts atomic.Uint64
 	queues  func(minute int, visit func(Activity))
 }
 
@@ -80,6 +81,8 @@ func scenario(t *testing.T, test func(r *rig)) {
 func (r *rig) start(size int64) {
 	r.History = New(Options{Settings: Settings{Size: size}, Dir: r.dir, FS: r.disk, Clock: clock.Real(), Memory: 1 << 30,
 		MemoryShort: r.short.Load, Report: func(error) { r.reports.Add(1) }})
+	r.opt.SpaceForPuts = func() (uint64, bool) { return r.forPuts.Load(), r.forPuts.Load() > 0 }
+	r.Watch()
 	began := time.Now()
 	each := func(visit func(Activity)) { r.queues(int(time.Since(began).Minutes()), visit) }
 	r.Start(Source{Topics: func() int { return 7 }, EachQueue: each})
@@ -152,11 +155,8 @@ func TestHungDiskDelaysNoCallerAndLeavesACountedGap(t *testing.T) {
 			if waiting := len(r.shares[routine].blocks); time.Since(before) > 0 || waiting > maxBlocks || short && waiting > minBlocks {
 				t.Errorf("the caller waited %v, and %d blocks are in memory", time.Since(before), waiting)
 			}
-			if r.stop(); time.Since(before) > patience {
-				t.Errorf("the stop waited %v", time.Since(before))
-			}
 			close(hung)
-			synctest.Wait()
+			r.stop()
 			written := 0
 			_, err := Reader{FS: r.disk, Dir: r.dir}.scan(r.t.Context(), routine, func(_ header, payload []byte) bool {
 				return eachEntry(payload, func(*entry) { written++ })
@@ -165,6 +165,141 @@ func TestHungDiskDelaysNoCallerAndLeavesACountedGap(t *testing.T) {
 				t.Errorf("%d written and %d dropped of %d: %v", written, lost, total, err)
 			}
 		})
+	}
+}
+
+func TestStopAbandonsAHungWriter(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		hung, size := make(chan struct{}), r.size()
+		r.disk.hung.Store(&hung)
+		if c := r.find(Query{}).Coverage; len(c.Gaps) > 0 {
+			t.Errorf("%+v", c)
+		}
+		r.record(Put, 1, 1)
+		if c := r.find(Query{}).Coverage; len(c.Gaps) != 1 || c.Gaps[0].Reason != GapPending {
+			t.Errorf("while a write hangs: %+v", c)
+		}
+		before := time.Now()
+		if r.stop(); time.Since(before) > stopWait {
+			t.Errorf("the stop waited %v", time.Since(before))
+		}
+		r.disk.free.Store(0)
+		close(hung)
+		if synctest.Wait(); r.size() <= size || r.size() > size+3*headerSize {
+			t.Errorf("%d bytes became %d, but only the write in progress may end", size, r.size())
+		}
+	})
+}
+
+func TestHistoryGivesWayToTheStoreAndOnAReplica(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		r.record(DeadLetter, 1, 1000)
+		r.find(Query{})
+		r.forPuts.Store(20 << 20)
+		time.Sleep(ampleInterval + time.Second)
+		info, err := os.Stat(fileName(r.dir, minutes, 1))
+		if r.check(err); r.size() > 1000 || info.Mode().Perm() != 0o600 {
+			t.Errorf("%d bytes remain, with mode %v", r.size(), info.Mode())
+		}
+		r.stop()
+		r.disk.free.Store(1 << 20)
+		fence := errors.New("fenced")
+		for _, fenced := range []error{fence, nil} {
+			replica := New(Options{Dir: r.dir, FS: r.disk, Clock: clock.Real(), Fence: func() error { return fenced }})
+			replica.Watch()
+			time.Sleep(2 * spaceInterval)
+			if r.check(replica.Close()); (r.size() == 0) != (fenced == nil) {
+				t.Errorf("%d bytes remain with the fence %v", r.size(), fenced)
+			}
+		}
+	})
+}
+
+func TestLossesTornEarlierHaveTheirGap(t *testing.T) {
+	messages, lost := chain{kind: routine}, chain{kind: losses}
+	messages.add(header{from: 1e6, to: 90e6})
+	lost.add(header{from: 1e6, to: 20e6})
+	messages.end(nil, false)
+	lost.end(nil, false)
+	if c := coverageOf(time.Time{}, time.Time{}, messages, lost); len(c.Gaps) != 1 || !c.Gaps[0].LossesFrom.Equal(micros(20e6)) {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestUnreadableFileIsAGap(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		r.record(DeadLetter, 1, 1)
+		r.stop()
+		r.check(os.Mkdir(fileName(r.dir, routine, 2), 0o000))
+		if a := r.find(Query{}); len(a.Events) != 1 || len(a.Coverage.Gaps) != 1 || a.Coverage.Gaps[0].Reason != GapDamaged {
+			t.Errorf("%+v", a)
+		}
+	})
+}
+
+func TestLongTextsShortenAnAnswer(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		defer r.stop()
+		for range 100 {
+			r.Record(time.Now(), Committed, &Note{Op: Publish, Topic: strings.Repeat("\x01", maxText), Time: time.Now().UnixMicro()})
+		}
+		a := r.find(Query{MaxBytes: 1 << 20})
+		if text, err := json.Marshal(a); err != nil || !a.More || len(a.Events) == 0 || len(text) > 1<<20 {
+			t.Errorf("%d events in %d bytes: %v", len(a.Events), len(text), err)
+		}
+	})
+}
+
+func TestStoryMarksWhatIsUncertain(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		defer r.stop()
+		asked, reply := id(1), Note{Op: Expire, Queue: "R", Hashed: true}
+		binary.LittleEndian.PutUint32(reply.CorrelID[:], msghead.HashID(&asked))
+		counted := func(op Op, n int) Note { return Note{Op: op, Queue: "Q", Detail: &Detail{Count: n}} }
+		for _, n := range []Note{counted(Clear, 2), {Op: Put, Queue: "Q", MsgID: asked, Persistent: true}, reply, counted(Discard, 3),
+			counted(Clear, 4), counted(Clear, 5)} {
+			time.Sleep(time.Second)
+			n.Time = time.Now().UnixMicro()
+			r.Record(time.Now(), Committed, &n)
+		}
+		var got []string
+		for _, e := range r.find(Query{MsgIDs: []mqi.ID{asked}}).Events {
+			got = append(got, e.Text)
+		}
+		if !slices.Equal(got, []string{"put on Q, 0 bytes", "a reply or report expired on R", "probably among 4 messages cleared from Q"}) {
+			t.Errorf("%q", got)
+		}
+	})
+}
+
+func TestGrowthBeginsAfterTheLastSteadyDepth(t *testing.T) {
+	var points []Point
+	for hour, depth := range slices.Concat([]uint64{0}, slices.Repeat([]uint64{500}, 600), []uint64{2000, 3500, 5000}) {
+		points = append(points, Point{Time: time.Unix(int64(hour)*3600, 0), Depth: depth})
+	}
+	if g := growthOf(points); g.Began != points[600] {
+		t.Errorf("%+v", g)
+	}
+}
+
+func TestRecentDepthsSkipOlderFiles(t *testing.T) {
+	dir := t.TempDir()
+	for n := range int64(5) {
+		data := make([]byte, headerSize)
+		(&header{sequence: uint32(n), from: 100 + n*100, to: 200 + n*100}).seal(data)
+		if err := os.WriteFile(fileName(dir, minutes, uint64(n)), data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	read, r := 0, Reader{FS: vfs.OS(), Dir: dir, samplesSince: 550}
+	c, err := r.scan(t.Context(), minutes, func(header, []byte) bool { read++; return true })
+	if err != nil || read != 2 || c.from != 100 {
+		t.Errorf("%d files were read, from %d: %v", read, c.from, err)
 	}
 }
 

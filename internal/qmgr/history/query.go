@@ -20,6 +20,9 @@ const (
 	MaxLimit     = 10000
 	// MaxFollowed is the number of messages in one story.
 	MaxFollowed = 200
+	// MaxAnswerBytes bounds the memory of an answer and its JSON, of which an event takes at least EventBytes.
+	MaxAnswerBytes = 64 << 20
+	EventBytes     = 2 << 10
 )
 
 // Query selects the events that meet all of its conditions.
@@ -31,6 +34,7 @@ type Query struct {
 	Topic        *pubsub.Filter
 	Since, Until time.Time
 	Limit        int
+	MaxBytes     int // 0 is MaxAnswerBytes
 	// Sees is nil for a caller who may see everything. If queue is blank, it is asked for the topic.
 	Sees func(queue, topic string) bool
 }

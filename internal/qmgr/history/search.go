@@ -22,7 +22,11 @@ const (
 // Answer is the result of a Query.
 type Answer struct {
 	Events []Event `json:"events"` // oldest first
-	More   bool    `json:"more"`   // older events, or further messages of the story, are left out
+	More   bool    `json:"more"`   // older events are left out
+	// Unfollowed says that the story leads to further messages, which are left out.
+	Unfollowed bool `json:"unfollowed,omitempty"`
+	// NotFound explains an answer without events.
+	NotFound string `json:"notFound,omitempty"`
 	// Followed has the MsgIds of the story, with which other queue managers can continue it.
 	Followed []string `json:"followed,omitempty"`
 	Coverage Coverage `json:"coverage"`
@@ -38,34 +42,58 @@ type search struct {
 	hashes   map[uint32]mqi.ID
 	verdicts map[[2]string]bool
 
-	found []entry
-	more  bool
+	found      []finding
+	bytes      int // their cost
+	more       bool
+	cutAt      int64 // with more, the time of the newest entry that is left out
+	unfollowed bool
+}
+
+// finding is an entry of the answer.
+type finding struct {
+	entry
+	probable, reply bool // as in Event
+}
+
+// cost bounds the memory of the event. A text appears twice, JSON can make it six times as long, and the encoder copies that.
+func (e *entry) cost() int {
+	cost := EventBytes
+	for _, text := range e.texts {
+		cost += 32 * len(text)
+	}
+	return cost
 }
 
 // Events answers a query.
 func (r Reader) Events(ctx context.Context, q Query) (Answer, error) {
 	s := search{Query: q, ids: map[mqi.ID]bool{}, hashes: map[uint32]mqi.ID{}, verdicts: map[[2]string]bool{}}
 	s.since, s.until = q.period()
-	s.Limit = cmp.Or(q.Limit, DefaultLimit)
+	s.Limit, s.MaxBytes = cmp.Or(q.Limit, DefaultLimit), cmp.Or(q.MaxBytes, MaxAnswerBytes)
 	for _, id := range q.MsgIDs {
 		s.follow(id)
 	}
 	var chains [routine + 1]chain
 	for pass, known := 0, -1; known < len(s.followed) && pass < maxPasses; pass++ {
-		known, s.found, s.more = len(s.followed), s.found[:0], false
+		known, s.found, s.bytes, s.more = len(s.followed), s.found[:0], 0, false
 		for _, kind := range []shareKind{routine, losses, volatileLosses} {
 			var err error
 			if chains[kind], err = r.scan(ctx, kind, s.visitBlock); err != nil {
 				return Answer{}, err
 			}
 		}
-		s.more = s.more || known < len(s.followed)
+		s.unfollowed = s.unfollowed || pass == maxPasses-1 && known < len(s.followed)
 	}
 	s.prune()
-	a := Answer{Events: make([]Event, len(s.found)), More: s.more,
+	if err := s.addProbableEnds(ctx, r); err != nil {
+		return Answer{}, err
+	}
+	a := Answer{Events: make([]Event, len(s.found)), More: s.more, Unfollowed: s.unfollowed,
 		Coverage: coverageOf(q.Since, q.Until, chains[routine], chains[losses], chains[volatileLosses])}
 	for i := range s.found {
 		a.Events[i] = s.found[i].event()
+	}
+	if len(a.Events) == 0 {
+		a.NotFound = NotFound
 	}
 	for _, id := range s.followed {
 		a.Followed = append(a.Followed, trace.IDText(id))
@@ -80,7 +108,7 @@ func (s *search) follow(id mqi.ID) {
 	switch {
 	case id.IsZero() || s.ids[id]:
 	case len(s.followed) == MaxFollowed:
-		s.more = true
+		s.unfollowed = true
 	default:
 		s.followed, s.ids[id], s.hashes[msghead.HashID(&id)] = append(s.followed, id), true, id
 	}
@@ -117,7 +145,15 @@ func (s *search) visit(e *entry) {
 	if !s.matches(e) || !s.sees(e) {
 		return
 	}
-	if s.found = append(s.found, *e); len(s.found) == 2*s.Limit {
+	s.add(finding{entry: *e, reply: len(s.followed) > 0 && e.flags&hasHashes != 0 && e.msgID.IsZero() && s.ids[e.correlID]})
+}
+
+func (s *search) add(f finding) {
+	if s.more && f.time < s.cutAt {
+		return
+	}
+	s.found, s.bytes = append(s.found, f), s.bytes+f.cost()
+	if len(s.found) >= 2*s.Limit || s.bytes > 2*s.MaxBytes {
 		s.prune()
 	}
 }
@@ -159,10 +195,12 @@ func (s *search) sees(e *entry) bool {
 	return verdict
 }
 
-// prune sorts the entries by the time of their calls, and keeps the newest.
+// prune sorts the entries by the time of their calls, and keeps the newest that fit the limits, or else one.
 func (s *search) prune() {
-	slices.SortStableFunc(s.found, func(a, b entry) int { return cmp.Compare(a.time, b.time) })
-	if excess := len(s.found) - s.Limit; excess > 0 {
-		s.found, s.more = slices.Delete(s.found, 0, excess), true
+	slices.SortStableFunc(s.found, func(a, b finding) int { return cmp.Compare(a.time, b.time) })
+	excess := 0
+	for ; len(s.found)-excess > s.Limit || s.bytes > s.MaxBytes && excess < len(s.found)-1; excess++ {
+		s.bytes, s.cutAt, s.more = s.bytes-s.found[excess].cost(), s.found[excess].time, true
 	}
+	s.found = slices.Delete(s.found, 0, excess)
 }

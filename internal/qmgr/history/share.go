@@ -23,14 +23,6 @@ func (k shareKind) String() string {
 
 func (k shareKind) ofMessages() bool { return k <= routine }
 
-// minFree is the free space below which the share gives way. It leaves room for the store's margins and a log segment.
-func (k shareKind) minFree() uint64 {
-	if k == routine || k == volatileLosses {
-		return 256 << 20
-	}
-	return 192 << 20
-}
-
 const (
 	blockSize   = 60 << 10 // a block is full once it is this long
 	minBlocks   = 4        // that may wait for the writer, even if memory is short

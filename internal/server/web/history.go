@@ -1,10 +1,10 @@
 package web
 
 import (
+	"maps"
 	"net/http"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
@@ -13,18 +13,25 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// historyEventBytes is what an event adds to an answer, with its part of the reply.
-const historyEventBytes = 2 << 10
-
-// readHistory lets one request read at a time, which bounds their memory and leaves the other CPUs to messages.
-func readHistory[T any](s *Server, r *http.Request, read func() (T, error)) (result T, err error) {
+// serveHistory lets one request read and reply at a time, which bounds their memory and leaves the other CPUs to messages.
+func (s *Server) serveHistory(w http.ResponseWriter, r *http.Request, read func() (any, error)) error {
 	select {
 	case s.historyTurn <- struct{}{}:
 		defer func() { <-s.historyTurn }()
-		return read()
 	case <-r.Context().Done():
-		return result, r.Context().Err()
+		return r.Context().Err()
 	}
+	reply, err := read()
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, reply)
+	}
+	return err
+}
+
+// granted consults only the authority records. The creator of a dynamic queue has no right to the past of its name.
+func (s *Server) granted(id auth.Identity, need access.Need) bool {
+	lacks, _ := s.opt.Manager.Access().Missing(&id, &need)
+	return lacks == 0
 }
 
 // historyQuery reads the parameters, and limits the query to what the caller may see.
@@ -33,7 +40,7 @@ func (s *Server) historyQuery(r *http.Request) (history.Query, error) {
 	if err != nil {
 		return q, exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	q.Limit = max(min(q.Limit, s.opt.Manager.Alarm.Rows(historyEventBytes)), 1)
+	q.MaxBytes = min(s.opt.Manager.Alarm.Rows(history.EventBytes), history.MaxAnswerBytes/history.EventBytes) * history.EventBytes
 	if !exchange.IdentityOf(r).Admin {
 		q, err = s.restrictHistory(r, q)
 	}
@@ -49,12 +56,11 @@ func (s *Server) restrictHistory(r *http.Request, q history.Query) (history.Quer
 	if err != nil {
 		return q, err
 	}
-	viewer := executor.NewViewer(s.opt.Manager, id)
 	q.Sees = func(queue, topic string) bool {
 		if queue == "" {
-			return viewer.Has(access.Need{Type: "TOPIC", Topic: topic, Auth: auth.Subscribe})
+			return s.granted(id, access.Need{Type: "TOPIC", Topic: topic, Auth: auth.Subscribe})
 		}
-		return viewer.Has(access.Need{Type: "QUEUE", Name: queue, Auth: auth.Browse})
+		return s.granted(id, access.Need{Type: "QUEUE", Name: queue, Auth: auth.Browse})
 	}
 	switch {
 	case q.Queue != "" && !q.IsGeneric() && !q.Sees(q.Queue, ""):
@@ -71,11 +77,7 @@ func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	answer, err := readHistory(s, r, func() (history.Answer, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
-	if err == nil {
-		exchange.WriteJSON(w, http.StatusOK, answer)
-	}
-	return err
+	return s.serveHistory(w, r, func() (any, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
 }
 
 // getDepths serves qmgrd history --depth and the console.
@@ -88,11 +90,7 @@ func (s *Server) getDepths(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	depths, err := readHistory(s, r, func() (history.Depths, error) { return s.opt.History.Depths(r.Context(), queues, q) })
-	if err == nil {
-		exchange.WriteJSON(w, http.StatusOK, depths)
-	}
-	return err
+	return s.serveHistory(w, r, func() (any, error) { return s.opt.History.Depths(r.Context(), queues, q) })
 }
 
 // chartPoints returns the recent points with which a live chart of the console begins.
@@ -100,9 +98,7 @@ func (s *Server) chartPoints(r *http.Request, queues map[string]bool, period tim
 	if s.opt.History == nil {
 		return nil, nil
 	}
-	depths, err := readHistory(s, r, func() (history.Depths, error) {
-		return s.opt.History.Reader(r.Context()).Depths(r.Context(), queues, history.Query{Since: s.opt.Clock.Now().Add(-period)})
-	})
+	depths, err := s.opt.History.Reader(r.Context()).Depths(r.Context(), queues, history.Query{Since: s.opt.Clock.Now().Add(-period)})
 	return depths.Points, err
 }
 
@@ -113,23 +109,26 @@ func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
-	points, err := s.chartPoints(r, query.Names(s.opt.Manager), time.Hour)
-	if err == nil {
-		exchange.WriteJSON(w, http.StatusOK, console.TrafficOf(points))
+	queues := query.Names(s.opt.Manager)
+	if id := exchange.IdentityOf(r); !id.Admin {
+		maps.DeleteFunc(queues, func(name string, _ bool) bool {
+			return !s.granted(id, access.Need{Type: "QUEUE", Name: name, Auth: auth.Display})
+		})
 	}
-	return err
+	return s.serveHistory(w, r, func() (any, error) {
+		points, err := s.chartPoints(r, queues, time.Hour)
+		return console.TrafficOf(points), err
+	})
 }
 
 // getTopicHistory returns pairs of a time in Unix milliseconds and TPCOUNT.
 func (s *Server) getTopicHistory(w http.ResponseWriter, r *http.Request) error {
-	points, err := s.chartPoints(r, nil, 24*time.Hour)
-	if err != nil {
-		return err
-	}
-	counts := make([][2]int64, len(points))
-	for i, p := range points {
-		counts[i] = [2]int64{p.Time.UnixMilli(), int64(p.Topics)}
-	}
-	exchange.WriteJSON(w, http.StatusOK, counts)
-	return nil
+	return s.serveHistory(w, r, func() (any, error) {
+		points, err := s.chartPoints(r, nil, 24*time.Hour)
+		counts := make([][2]int64, len(points))
+		for i, p := range points {
+			counts[i] = [2]int64{p.Time.UnixMilli(), int64(p.Topics)}
+		}
+		return counts, err
+	})
 }

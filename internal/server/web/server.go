@@ -142,7 +142,7 @@ type Server struct {
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 
 	statusTurn  chan struct{} // see queueStatuses
-	historyTurn chan struct{} // see readHistory
+	historyTurn chan struct{} // see serveHistory
 }
 
 // New makes the door; Serve opens it.

@@ -38,3 +38,23 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('clerks') AUTHADD(PUT,GET,INQ,
 	}
 	get(400, "clerk", "/depth?queue=PAY*")
 }
+
+func TestChartHasOnlyTheQueuesThatTheUserMayDisplay(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.MQSC(`DEFINE QLOCAL(SHOWN) DEFPSIST(YES)
+DEFINE QLOCAL(HIDDEN) DEFPSIST(YES)
+SET AUTHREC OBJTYPE(QMGR) GROUP('viewers') AUTHADD(CONNECT,DSP)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(SHOWN) GROUP('viewers') AUTHADD(DSP)`)
+	r.addUser("viewer", "viewers")
+	for _, queue := range []string{"SHOWN", "HIDDEN"} {
+		r.PutMessage(queue, mq.NewText("text"))
+	}
+	r.MQSC("ALTER QMGR CONNAUTH(FILE)")
+	r.Restart() // a start takes a sample
+	chart := func(queue string) string {
+		return r.send(200, r.browser(), r.request("viewer", "GET", "/qmgrd/queues/history?name="+queue, nil))
+	}
+	contains(t, chart("SHOWN"), ",1]")
+	lacks(t, chart("HIDDEN"), ",1]")
+}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -111,10 +110,11 @@ func historyParameters(c *cobra.Command) (url.Values, error) {
 
 // historySource is one queue manager, and what it has answered last.
 type historySource struct {
-	name   string
-	client *api.Client
-	files  history.Reader // of a local one
-	answer *history.Answer
+	name    string
+	dataDir string
+	client  *api.Client
+	files   history.Reader // of a local one
+	answer  *history.Answer
 }
 
 // historySources are the queue managers of a command.
@@ -133,7 +133,7 @@ func (s *historySources) each(e *cli.Env, asJSON bool, do func(*cli.Env, *histor
 	one := func(e *cli.Env, name string) (err error) {
 		source := &s.list[slices.Index(s.names, name)]
 		if source.name == "" {
-			source.name = name
+			source.name, source.dataDir = name, s.dataDir
 			if source.client, err = cli.Reach(s.dataDir, name); err == nil && !source.client.Remote() {
 				dir := paths.Dir(paths.Locate(s.dataDir, name), name)
 				source.files = history.Reader{FS: vfs.OS(), Dir: filepath.Join(dir, history.Folder)}
@@ -150,17 +150,31 @@ func (s *historySources) each(e *cli.Env, asJSON bool, do func(*cli.Env, *histor
 	return e.Labelled(slices.Compact(slices.Sorted(slices.Values(s.names))), many.Output{JSON: asJSON}, one)
 }
 
-// stopped reports whether the files are to be read instead, because the local instance is not running or not active.
-func (s *historySource) stopped(err error) bool {
-	failure, failed := errors.AsType[*api.Failure](err)
-	return s.files.FS != nil && (errors.Is(err, qmdir.ErrNotRunning) || failed && failure.Status == http.StatusServiceUnavailable)
+// inactive reports whether the files are to be read instead, because the local instance is not running or not active.
+func (s *historySource) inactive(e *cli.Env, err error) bool {
+	if s.files.FS == nil {
+		return false
+	}
+	if failure, failed := errors.AsType[*api.Failure](err); failed && failure.ID == "MQWB9111E: " { // also that of a busy one
+		status, err := qmdir.StatusOf(e.Ctx, s.dataDir, s.name)
+		return err == nil && status.Status != "Running"
+	}
+	return errors.Is(err, qmdir.ErrNotRunning)
+}
+
+// reader returns the reader of the files, which knows whether a process may still be writing them.
+func (s *historySource) reader(e *cli.Env) history.Reader {
+	r := s.files
+	locked, _ := qmdir.Locked(filepath.Dir(r.Dir)) // reading the files reports a lack of permission
+	r.InUse = locked || qmdir.HasProcess(e.Ctx, s.dataDir, s.name)
+	return r
 }
 
 func (s *historySource) events(e *cli.Env, parameters url.Values) error {
 	answer, err := s.client.History(e.Ctx, parameters)
-	if s.stopped(err) {
+	if s.inactive(e, err) {
 		q, _ := history.ParseQuery(parameters) // the command has checked it
-		answer, err = s.files.Events(e.Ctx, q)
+		answer, err = s.reader(e).Events(e.Ctx, q)
 	}
 	if err != nil {
 		s.client, s.answer = nil, nil
@@ -186,7 +200,7 @@ func (s *historySources) follow(e *cli.Env, parameters url.Values, q history.Que
 					continue
 				}
 				if len(ids) == history.MaxFollowed || round == maxRounds {
-					source.answer.More = true
+					source.answer.Unfollowed = true
 				} else {
 					ids = append(ids, id)
 				}
@@ -228,8 +242,9 @@ type placedEvent struct {
 
 type placedCoverage struct {
 	place
-	Op   string `json:"op"`
-	More bool   `json:"more,omitempty"`
+	Op         string `json:"op"`
+	More       bool   `json:"more,omitempty"`
+	Unfollowed bool   `json:"unfollowed,omitempty"`
 	history.Coverage
 	Growth *history.Growth `json:"growth,omitempty"`
 }
@@ -251,7 +266,8 @@ func (s *historySources) printEvents(e *cli.Env, parameters url.Values, q histor
 			_ = cli.WriteJSON(out, event, "") // Flush returns the error
 		}
 		for _, source := range answers {
-			last := placedCoverage{place: source.place(), Op: "coverage", More: source.answer.More, Coverage: source.answer.Coverage}
+			last := placedCoverage{place: source.place(), Op: "coverage", More: source.answer.More, Unfollowed: source.answer.Unfollowed,
+				Coverage: source.answer.Coverage}
 			_ = cli.WriteJSON(out, last, "")
 		}
 	} else if len(answers) > 0 {
@@ -281,8 +297,13 @@ func (s *historySources) printStory(out io.Writer, events []placedEvent, q histo
 	fmt.Fprintln(out)
 	for _, source := range s.answers() {
 		notes := source.answer.Coverage.Notes
-		if source.answer.More {
+		if source.answer.More && len(source.answer.Events) >= q.Limit && q.Limit < history.MaxLimit {
 			notes = append(notes, "Some events are left out; raise --limit, or choose a shorter period.")
+		} else if source.answer.More {
+			notes = append(notes, "Some events are left out; choose a shorter period.")
+		}
+		if source.answer.Unfollowed {
+			notes = append(notes, "The story leads to further messages; continue it with the --msgid of a later one.")
 		}
 		for _, note := range notes {
 			if s.several {

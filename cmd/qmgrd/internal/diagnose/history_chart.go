@@ -29,9 +29,9 @@ type placedPoint struct {
 func printDepths(e *cli.Env, s *historySource, parameters url.Values, asJSON bool) error {
 	q, _ := history.ParseQuery(parameters)
 	d, err := s.client.Depths(e.Ctx, parameters)
-	if s.stopped(err) {
+	if s.inactive(e, err) {
 		queues, _ := q.DepthQueues()
-		d, err = s.files.Depths(e.Ctx, queues, q)
+		d, err = s.reader(e).Depths(e.Ctx, queues, q)
 	}
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 const (
@@ -34,6 +35,9 @@ type Message struct {
 	Binary      bool     `json:"binary"` // Body is a hexadecimal dump
 	Body        string   `json:"body"`
 	Truncated   bool     `json:"truncated"`
+
+	// CarriedID is the MsgId in a leading MQXQH, by which the history knows the message.
+	CarriedID string `json:"carriedId,omitempty"`
 
 	Format string   `json:"-"` // of the MQMD
 	DLH    *mqi.DLH `json:"-"` // nil unless the data begins with one
@@ -176,6 +180,9 @@ func (d *decoder) readXQH() error {
 	h, rest, err := mqi.ParseXQH(d.data, d.coding)
 	if err != nil {
 		return err
+	}
+	if d.Destination == "" {
+		d.CarriedID = trace.IDText(h.MD.MsgID)
 	}
 	d.Destination = cmp.Or(d.Destination, destination(h.RemoteQName, h.RemoteQMgrName))
 	fields := []Field{{"RemoteQName", h.RemoteQName}, {"RemoteQMgrName", h.RemoteQMgrName}}

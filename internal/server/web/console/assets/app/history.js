@@ -15,8 +15,6 @@ import { columns, form, link, searchBox, select, stack, table, timestamp } from 
 const SHOWN = 200;
 const FILTERS = { msgid: 'MsgId', correlid: 'CorrelId', queue: 'Queue', topic: 'Topic' };
 const PERIODS = { 48: 'Last two days', 1: 'Last hour', 744: 'Last month' };
-const NOT_FOUND = 'No recorded event matches. That does not show that no such message was put: the history lacks what is outside its '
-  + 'period or in a gap, work that is not committed yet, and most events of nonpersistent messages.';
 
 /** @param {string[]} notes */
 const muted = notes => h('p', { class: 'muted' }, notes.join(' '));
@@ -25,14 +23,15 @@ const muted = notes => h('p', { class: 'muted' }, notes.join(' '));
 export function eventList(view, query) {
   const element = stack(), heading = h('h2', {}, 'History');
   view.load(async () => {
-    /** @type {{events: HistoryEvent[], more: boolean, coverage: Coverage} | Error} */
+    /** @type {{events: HistoryEvent[], more: boolean, unfollowed?: boolean, notFound?: string, coverage: Coverage} | Error} */
     const answer = await get('qmgrd/history', { ...query, limit: SHOWN }).catch(error => error);
     if (answer instanceof Error) return () => update(element, heading, muted([answer.message]));
     return () => update(element, heading, table('History', answer.events, [
       ['Time', e => timestamp(e.time)],
       ['Event', e => [visible(e.text),
         e.msgId && e.msgId !== query.msgid?.toUpperCase() ? h('small', {}, link('history', { msgid: e.msgId }, e.msgId)) : '']],
-    ], NOT_FOUND), muted([...answer.coverage.notes, answer.more ? 'qmgrd history shows further events.' : '']));
+    ], answer.notFound ?? ''), muted([...answer.coverage.notes, answer.more ? 'qmgrd history shows further events.' : '',
+      answer.unfollowed ? 'The story leads to further messages, which are left out.' : '']));
   });
   return element;
 }

@@ -7,7 +7,7 @@ import { bar, button, card, columns, fields, queueLink, stack } from './widgets.
 
 /**
  * @import { View } from './view.js'
- * @typedef {{id: string, token: string, putTime?: string, length: number, reason?: string, destination?: string,
+ * @typedef {{id: string, token: string, putTime?: string, length: number, reason?: string, destination?: string, carriedId?: string,
  *   headers?: {name: string, fields: [string, string][]}[], binary: boolean, body: string, truncated: boolean}} Message
  */
 
@@ -19,10 +19,17 @@ export function messageView(view) {
   const queue = view.params.get('queue') ?? '', content = stack();
   const summary = h('p', { class: 'muted' }, 'On ', queueLink(queue));
   const id = view.params.get('messageId') ?? '';
-  view.show('Message', summary, content, ...isSet(id) ? [eventList(view, { msgid: id })] : []);
+  const past = stack();
+  /** @param {string} msgid */
+  const showHistory = msgid => { if (isSet(msgid)) past.append(eventList(view, { msgid })); };
+  view.show('Message', summary, content, past);
   view.attempt(async () => {
     /** @type {Message} */
-    const m = await get('qmgrd/message', Object.fromEntries(view.params));
+    const m = await get('qmgrd/message', Object.fromEntries(view.params)).catch(error => {
+      showHistory(id);
+      throw error;
+    });
+    showHistory(m.carriedId ?? id);
     summary.append(` · ${count(m.length, 'byte')}`, m.putTime ? ` · Put ${dateTime(m.putTime)} · ` : ' · ',
       h('a', { href: `../qmgrd/message/data${queryString({ queue, messageId: m.id, token: m.token })}`, download: '' }, 'Download the data'));
     if (m.reason) content.append(deadLetter(view, queue, m));
