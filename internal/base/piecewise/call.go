@@ -41,13 +41,14 @@ func Bulk(r *http.Request) {
 
 // call is the server's side of one request. The handler uses it as the body and as the http.ResponseWriter.
 type call struct {
-	id     string
-	server *Server
-	user   *string // to whom the call is charged; the server's lock guards it
-	lease  clock.Timer
-	ctx    context.Context // of the handler
-	cancel context.CancelFunc
-	header http.Header // the handler's own
+	id      string
+	server  *Server
+	user    *string // to whom the call is charged; the server's lock guards it
+	lease   clock.Timer
+	watched bool            // the client has sent a watch; the server's lock guards it
+	ctx     context.Context // of the handler
+	cancel  context.CancelFunc
+	header  http.Header // the handler's own
 
 	monitor
 	admitted bool

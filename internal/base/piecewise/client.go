@@ -91,11 +91,17 @@ func (c *caller) open() (*http.Response, error) {
 	if resp.Header.Get(pieceHeader) == "" { // complete, or refused by a gateway
 		return resp, nil
 	}
+	var first piece
+	_ = json.Unmarshal([]byte(resp.Header.Get(pieceHeader)), &first) // readArrival reports damage
+	c.id, c.over = first.ID, first.Last
+	if c.id != "" && !c.over { // before the piece's data, which can be slow or fail
+		c.lanes.Go(c.watch)
+	}
 	c.current, err = readArrival(resp, 0)
 	if err != nil {
+		close(c.sent)
 		return nil, err
 	}
-	c.id, c.over = c.current.ID, c.current.Last
 	if whole || c.over {
 		close(c.sent)
 	} else {
@@ -104,7 +110,6 @@ func (c *caller) open() (*http.Response, error) {
 	if !c.over {
 		offset := int64(c.current.Length)
 		c.lanes.Go(func() { c.receive(offset) })
-		c.lanes.Go(c.watch)
 	}
 	for c.current.Status == 0 {
 		if err := c.advance(); err != nil {

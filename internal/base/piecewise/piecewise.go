@@ -47,6 +47,7 @@ const (
 	holdTime    = 10 * time.Second // the longest that the server keeps a request waiting
 	silenceTime = 40 * time.Second // the client gives up on a request that makes no progress
 	leaseTime   = 45 * time.Second // the server gives up on a client that sends no request
+	watchTime   = 15 * time.Second // or no first watch, without which a broken connection goes unnoticed
 	goodbyeTime = 2 * time.Second  // for each of the two steps of an early close
 
 	// These let a short exchange complete in its opening request.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -196,6 +197,24 @@ func TestWriterOfTheBodyDoesNotWaitForAFailedCall(t *testing.T) {
 	})
 }
 
+// The handler of a get holds messages, so it must not wait long for a client that never had the opening reply.
+func TestCallEndsSoonIfItsClientNeverWatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, func(w http.ResponseWriter, r *http.Request) {
+			Admit(r, "ann")
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+		})
+		r, began := httptest.NewRequest(http.MethodPost, "/path", nil), time.Now()
+		r.Header.Set(Header, openWhole)
+		g.server.ServeHTTP(httptest.NewRecorder(), r)
+		g.server.Wait()
+		if took := time.Since(began); took > watchTime+lingerTime {
+			t.Errorf("the handler ran for %v of virtual time", took)
+		}
+	})
+}
+
 func FuzzPiece(f *testing.F) {
 	f.Add(`{"status":200,"offset":0,"length":2,"last":true}`, []byte("ab"))
 	f.Fuzz(func(t *testing.T, description string, body []byte) {
@@ -247,14 +266,18 @@ func TestOneUserCannotTakeEveryCall(t *testing.T) {
 			g.server.ServeHTTP(w, r.WithContext(ctx))
 			return w.Code == http.StatusOK
 		}
-		opened := 0
+		var opened atomic.Int32
+		var all sync.WaitGroup
 		for range maxCalls / 3 {
-			if opens("greedy") {
-				opened++
-			}
+			all.Go(func() { // at once, because calls that nobody watches soon end
+				if opens("greedy") {
+					opened.Add(1)
+				}
+			})
 		}
-		if opened != MaxUserCalls || !opens("other") {
-			t.Errorf("one user has opened %d calls, or another none", opened)
+		all.Wait()
+		if opened.Load() != MaxUserCalls || !opens("other") {
+			t.Errorf("one user has opened %d calls, or another none", opened.Load())
 		}
 		time.Sleep(2 * leaseTime)
 		if len(g.server.perUser) != 0 || !opens("greedy") {

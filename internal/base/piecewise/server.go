@@ -114,6 +114,7 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.ID = c.id
+	c.lease.Reset(watchTime)
 	s.reply(w, r, c, p, data)
 }
 
@@ -167,7 +168,8 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	s.mu.Lock()
 	c := s.calls[r.Header.Get(idHeader)]
-	if c != nil {
+	if c != nil && (c.watched || r.URL.Path == Path+"watch") {
+		c.watched = true
 		c.lease.Reset(leaseTime)
 	}
 	s.mu.Unlock()
