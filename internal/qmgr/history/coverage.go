@@ -43,6 +43,8 @@ type Coverage struct {
 	NonpersistentLossesFrom time.Time `json:"nonpersistentLossesFrom,omitzero"`
 	Gaps                    []Gap     `json:"gaps,omitempty"`       // those in the period that was asked for
 	Restricted              bool      `json:"restricted,omitempty"` // the caller sees only the queues that it may browse
+	// LossesLimitedUntil is set if the losses begin before the puts and gets. Until then, those beyond the Quota are missing.
+	LossesLimitedUntil time.Time `json:"lossesLimitedUntil,omitzero"`
 	// Notes say the above in words.
 	Notes []string `json:"notes"`
 }
@@ -65,6 +67,9 @@ type chain struct {
 	from   int64
 	last   header
 	gaps   []Gap
+	starts []int64 // of the queue manager, which all shares have alike
+	// rotated says that the oldest files have made room for newer ones.
+	rotated bool
 }
 
 func micros(t int64) time.Time { return time.UnixMicro(t).UTC() }
@@ -90,6 +95,9 @@ func (c *chain) add(h header) {
 	if h.lost.count > 0 {
 		c.gaps = append(c.gaps, Gap{From: micros(h.lost.from), To: micros(h.lost.to), Reason: GapDropped, Count: h.lost.count})
 	}
+	if h.sequence == 0 {
+		c.starts = append(c.starts, h.from)
+	}
 	c.last = h
 }
 
@@ -114,7 +122,7 @@ func (r Reader) scan(ctx context.Context, kind shareKind, visit func(h header, p
 	if err != nil {
 		return c, err
 	}
-	c.kind = kind
+	c.kind, c.rotated = kind, len(numbers) > 1 && numbers[0] > 1
 	skipped, from := r.olderFiles(kind, numbers)
 	var file []byte
 	for _, n := range numbers[skipped:] {
@@ -123,6 +131,7 @@ func (r Reader) scan(ctx context.Context, kind shareKind, visit func(h header, p
 		}
 		file, err = readFile(r.FS, fileName(r.Dir, kind, n), wholeFile, file)
 		c.unread = c.unread || err != nil && !errors.Is(err, fs.ErrNotExist) // the writer removes old files
+		c.unread = c.unread || err == nil && (!c.begun || c.last.final) && !hasBlock(file)
 		for h, payload := range blocksOf(file) {
 			if c.add(h); !visit(h, payload) {
 				c.gaps = append(c.gaps, Gap{From: micros(h.from), To: micros(h.to), Reason: GapDamaged})
@@ -138,6 +147,13 @@ func (r Reader) scan(ctx context.Context, kind shareKind, visit func(h header, p
 		c.end(nil, r.InUse)
 	}
 	return c, nil
+}
+
+func hasBlock(file []byte) bool {
+	for range blocksOf(file) {
+		return true
+	}
+	return false
 }
 
 // olderFiles returns how many files end before samplesSince, and when the first of them begins.
@@ -160,18 +176,13 @@ func (r Reader) olderFiles(kind shareKind, numbers []uint64) (count int, from in
 	return 0, 0
 }
 
-// missingEnd returns the gap of a share of losses whose files lack the last run altogether.
-func (c *chain) missingEnd(first chain) []Gap {
-	if !c.kind.ofMessages() || !first.begun || c.begun && (!c.last.final || first.last.to-c.last.to < time.Second.Microseconds()) {
-		return nil
-	}
-	return []Gap{{From: micros(max(c.last.to, first.from)), To: micros(first.last.to), Reason: GapDamaged}}
-}
-
 // absorb reports whether other is the same interruption in another share, and notes if it begins earlier for losses.
 func (g *Gap) absorb(other Gap, kind shareKind) bool {
-	if g.Reason != other.Reason || g.Reason == GapDropped || g.Reason == GapDamaged {
+	if g.Reason != other.Reason || g.Reason == GapDropped {
 		return false
+	}
+	if g.Reason == GapDamaged {
+		return g.From.Equal(other.From) && g.To.Equal(other.To)
 	}
 	if !kind.ofMessages() {
 		return g.overlaps(other.From, other.To)
@@ -180,10 +191,13 @@ func (g *Gap) absorb(other Gap, kind shareKind) bool {
 		return false
 	}
 	begins := cmp.Or(g.LossesFrom, g.From)
-	if g.Reason == GapStopped {
-		begins = begins.Add(-time.Second) // the shares are closed one after another
+	switch g.Reason {
+	case GapStopped:
+		begins = begins.Add(-closingTime)
+	case GapPending:
+		begins = begins.Add(-heartbeat - 2*sampleInterval) // an idle share is this far behind
 	}
-	if g.Reason != GapPending && other.From.Before(begins) {
+	if other.From.Before(begins) {
 		g.LossesFrom = other.From
 	}
 	return true
@@ -203,12 +217,14 @@ func (g Gap) overlaps(from, to time.Time) bool {
 // coverageOf joins the chains. A stop or a crash interrupts all of them, but a power cut can tear each at another time.
 func coverageOf(since, until time.Time, first chain, others ...chain) Coverage {
 	c := Coverage{From: first.start()}
-	for _, one := range append([]chain{first}, others...) {
-		if to := micros(one.last.to); one.begun && to.After(c.To) {
-			c.To = to
-		}
+	chains := append([]chain{first}, others...)
+	whole := extentOf(chains)
+	if whole.begun {
+		c.To = micros(whole.to)
+	}
+	for _, one := range chains {
 		known := len(c.Gaps)
-		for _, g := range slices.Concat(one.gaps, one.missingEnd(first)) {
+		for _, g := range one.gapsIn(whole) {
 			isNew := g.overlaps(since, until)
 			for i := max(known-10*maxGaps, 0); isNew && i < known; i++ {
 				isNew = !c.Gaps[i].absorb(g, one.kind)
@@ -239,17 +255,25 @@ func newest[T any](list []T, n int) []T { return list[max(len(list)-n, 0):] }
 // Describe sets the notes, with the times of a zone.
 func (c *Coverage) Describe(zone *time.Location) {
 	at := func(t time.Time) string { return t.In(zone).Format(time.DateTime + " MST") }
+	span := func(from, to time.Time) (string, string) {
+		if at(from) != at(to) {
+			return at(from), at(to)
+		}
+		const precise = time.DateTime + ".000 MST"
+		return from.In(zone).Format(precise), to.In(zone).Format(precise)
+	}
 	if c.Notes = nil; c.To.IsZero() {
 		c.Notes = []string{"There is no history: it is turned off, its disk is short of space, or the queue manager has not run with it."}
 		if len(c.Gaps) > 0 {
-			c.Notes = []string{"The files of the history cannot be read."}
+			c.Notes = []string{"The files of the history are damaged or cannot be read."}
 		}
 		return
 	}
 	if c.From.IsZero() {
 		c.Notes = append(c.Notes, fmt.Sprintf("The history ends at %s, and its puts and gets are gone.", at(c.To)))
 	} else {
-		c.Notes = append(c.Notes, fmt.Sprintf("The history covers %s to %s.", at(c.From), at(c.To)))
+		from, to := span(c.From, c.To)
+		c.Notes = append(c.Notes, fmt.Sprintf("The history covers %s to %s.", from, to))
 	}
 	if !c.LossesFrom.IsZero() && !c.LossesFrom.Equal(c.From) {
 		c.Notes = append(c.Notes, "For dead letters, losses and operators' actions it begins at "+at(c.LossesFrom)+".")
@@ -257,16 +281,26 @@ func (c *Coverage) Describe(zone *time.Location) {
 	if !c.NonpersistentLossesFrom.IsZero() && !c.NonpersistentLossesFrom.Equal(c.From) {
 		c.Notes = append(c.Notes, "For losses of nonpersistent messages it begins at "+at(c.NonpersistentLossesFrom)+".")
 	}
+	if !c.LossesLimitedUntil.IsZero() {
+		c.Notes = append(c.Notes, fmt.Sprintf(
+			"Before %s it has only %d of those an hour with the same event, queue, destination and reason.",
+			at(c.LossesLimitedUntil), quotaEntries))
+	}
 	for _, g := range c.Gaps {
-		period := "after " + at(g.From)
-		if !g.To.IsZero() && g.From.UnixMicro() == 0 {
-			period = "before " + at(g.To)
-		} else if !g.To.IsZero() {
-			period = "from " + at(g.From) + " to " + at(g.To)
+		from, to := span(g.From, g.To)
+		period := "from " + from + " to " + to
+		switch {
+		case g.To.IsZero():
+			period = "after " + from
+		case g.From.UnixMicro() == 0:
+			period = "before " + to
+		case from == to:
+			period = "at " + from
 		}
 		note := "Gap " + period + ": " + g.why() + "."
 		if !g.LossesFrom.IsZero() {
-			note += " After a power cut, dead letters, losses and operators' actions may be missing from " + at(g.LossesFrom) + "."
+			note += " After a power cut or damage to a file, dead letters, losses and operators' actions may be missing from " +
+				at(g.LossesFrom) + "."
 		}
 		c.Notes = append(c.Notes, note)
 	}
@@ -280,11 +314,11 @@ func (g Gap) why() string {
 	case GapStopped:
 		return "the queue manager was stopped, another instance was active, or the history was off"
 	case GapCrash:
-		return "the queue manager ended unexpectedly or lost the active role, or its last entries could not be written"
+		return "the queue manager ended unexpectedly or lost the active role, or else a file is truncated or could not be written"
 	case GapDropped:
 		return fmt.Sprintf("%d entries were dropped, because the disk was too slow or too full, or memory was short", g.Count)
 	case GapDamaged:
-		return "a file is damaged, missing or unreadable"
+		return "a file is damaged, missing or unreadable, or was removed from a short disk"
 	case GapPending:
 		return "a process has the queue manager's directory, and later entries may not be written yet"
 	}

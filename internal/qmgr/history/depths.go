@@ -1,9 +1,11 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,6 +28,10 @@ type Depths struct {
 	Omitted  int      `json:"omitted,omitempty"` // samples that kept only busier queues
 	Growth   *Growth  `json:"growth,omitempty"`
 	Coverage Coverage `json:"coverage"`
+	// Notice says that nothing was recorded for the queue, or that it does not exist.
+	Notice string `json:"notice,omitempty"`
+
+	recorded bool // a sample has one of the queues
 }
 
 // Growth is a rise of the depth.
@@ -34,8 +40,28 @@ type Growth struct {
 	Reached Point `json:"reached"`
 }
 
+const (
+	nothingRecorded = "Nothing was recorded for that name in this period"
+	noSuchQueue     = "There is no such local queue now, or it is temporary."
+)
+
+// Points adds up the named queues since a time. They are known to exist, so those that a sample lacks count as empty.
+func (r Reader) Points(ctx context.Context, queues map[string]bool, since time.Time) ([]Point, error) {
+	d, err := r.readDepths(ctx, queues, Query{Since: since})
+	return d.Points, err
+}
+
 // Depths adds up the named queues for the period of a query. Without names, the points still have TPCOUNT.
+// It has no points for names that no sample has.
 func (r Reader) Depths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
+	d, err := r.readDepths(ctx, queues, q)
+	if len(queues) > 0 && !d.recorded && len(d.Points) > 0 {
+		d.Points, d.Notice = nil, nothingRecorded+": it was not a local queue, or was temporary, or was idle and empty at each sample."
+	}
+	return d, err
+}
+
+func (r Reader) readDepths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
 	since, until := q.period()
 	r.samplesSince = since
 	var d Depths
@@ -54,6 +80,7 @@ func (r Reader) Depths(ctx context.Context, queues map[string]bool, q Query) (De
 				d.Omitted++
 			default:
 				points = append(newest(points, maxPoints-1), s.point())
+				d.recorded = d.recorded || len(s.queues) > 0
 			}
 			return valid
 		})
@@ -76,12 +103,23 @@ func (r Reader) Depths(ctx context.Context, queues map[string]bool, q Query) (De
 	return d, nil
 }
 
-// Depths is Reader.Depths with a last point for the present.
+// Depths is Reader.Depths with a last point for the present. It knows which queues exist, so an idle one has its points.
 func (h *History) Depths(ctx context.Context, queues map[string]bool, q Query) (Depths, error) {
-	d, err := h.Reader(ctx).Depths(ctx, queues, q)
-	now := h.opt.Clock.Now()
-	if err != nil || !q.Until.IsZero() && q.Until.Before(now) || now.Before(q.Since) {
+	d, err := h.Reader(ctx).readDepths(ctx, queues, q)
+	if err != nil {
 		return d, err
+	}
+	exists := len(queues) == 0
+	h.sampler.source.EachQueue(func(a Activity) { exists = exists || queues[a.Queue] })
+	if !exists {
+		if d.Notice = noSuchQueue; !d.recorded {
+			d.Points, d.Notice = nil, nothingRecorded+". "+noSuchQueue
+		}
+		return d, nil
+	}
+	now := h.opt.Clock.Now()
+	if !q.Until.IsZero() && q.Until.Before(now) || now.Before(q.Since) {
+		return d, nil
 	}
 	s := h.sampler.measure(now, nil)
 	s.queues = slices.DeleteFunc(s.queues, func(a Activity) bool { return !queues[a.Queue] })
@@ -165,8 +203,12 @@ func isSteady(points []Point, top Point) bool {
 // Summary says in words when the depth began to grow.
 func (d *Depths) Summary(zone *time.Location) string {
 	at := func(p Point) string { return p.Time.In(zone).Format("2006-01-02 15:04 MST") }
+	omitted := ""
+	if d.Omitted > 0 {
+		omitted = fmt.Sprintf(" %s kept only busier queues.", counted(uint64(d.Omitted), "sample"))
+	}
 	if len(d.Points) == 0 {
-		return "No depth is recorded for this period."
+		return cmp.Or(d.Notice, "No depth is recorded for this period.") + omitted
 	}
 	text := "The depth did not grow in this period."
 	if g := d.Growth; g != nil {
@@ -177,8 +219,5 @@ func (d *Depths) Summary(zone *time.Location) string {
 		text = fmt.Sprintf("The depth %s, from %d, and reached %d at %s.", began, g.Began.Depth, g.Reached.Depth, at(g.Reached))
 	}
 	last := d.Points[len(d.Points)-1]
-	if text += fmt.Sprintf(" At %s it was %d.", at(last), last.Depth); d.Omitted > 0 {
-		text += fmt.Sprintf(" %s kept only busier queues.", counted(uint64(d.Omitted), "sample"))
-	}
-	return text
+	return strings.TrimSpace(fmt.Sprintf("%s At %s it was %d.%s %s", text, at(last), last.Depth, omitted, d.Notice))
 }

@@ -1,7 +1,9 @@
 package history
 
 import (
+	"bytes"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -69,8 +71,20 @@ func (s *search) addProbableEnds(ctx context.Context, r Reader) error {
 			}
 		}
 	}
-	for _, kind := range []shareKind{losses, volatileLosses} {
-		_, err := r.scan(ctx, kind, func(h header, payload []byte) bool { return h.to < s.since || eachEntry(payload, visit) })
+	since, queues := s.until, slices.Collect(maps.Keys(stays))
+	for _, ofQueue := range stays {
+		for _, t := range ofQueue {
+			since = min(since, t.put.ended)
+		}
+	}
+	mayHaveQueue := func(payload []byte) bool {
+		return len(queues) > maxNeedles ||
+			slices.ContainsFunc(queues, func(queue string) bool { return bytes.Contains(payload, []byte(queue)) })
+	}
+	for _, kind := range []shareKind{losses, volatileLosses, routine} { // the last has those beyond the Quota
+		_, err := r.scan(ctx, kind, func(h header, payload []byte) bool {
+			return h.to < since || !mayHaveQueue(payload) || eachEntry(payload, visit)
+		})
 		if err != nil {
 			return err
 		}

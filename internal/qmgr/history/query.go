@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,13 +44,13 @@ type Query struct {
 func ParseQuery(parameters url.Values) (q Query, err error) {
 	q.Limit = DefaultLimit
 	for name, values := range parameters {
+		if len(values) == 0 || slices.Contains(values, "") || len(values) > 1 && name != "msgid" {
+			return q, fmt.Errorf("%.60q needs one value", name)
+		}
 		if name == "msgid" && len(values) > MaxFollowed {
 			return q, fmt.Errorf("at most %d messages can be followed at once", MaxFollowed)
 		}
-		for i, value := range values {
-			if value == "" || i > 0 && name != "msgid" {
-				return q, fmt.Errorf("%.60q needs one value", name)
-			}
+		for _, value := range values {
 			if err := q.set(name, value); err != nil {
 				return q, fmt.Errorf("%.60s %.60q: %w", name, value, err)
 			}

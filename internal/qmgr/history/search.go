@@ -100,6 +100,10 @@ func (r Reader) Events(ctx context.Context, q Query) (Answer, error) {
 	}
 	c := &a.Coverage
 	c.LossesFrom, c.NonpersistentLossesFrom, c.Restricted = chains[losses].start(), chains[volatileLosses].start(), q.Sees != nil
+	complete := cmp.Or(c.From, c.To)
+	if slices.ContainsFunc(chains[:routine], func(one chain) bool { return one.begun && one.start().Before(complete) }) {
+		c.LossesLimitedUntil = complete
+	}
 	c.Describe(time.UTC)
 	return a, nil
 }

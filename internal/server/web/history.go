@@ -3,35 +3,39 @@ package web
 import (
 	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// serveHistory lets one request read and reply at a time, which bounds their memory and leaves the other CPUs to messages.
-func (s *Server) serveHistory(w http.ResponseWriter, r *http.Request, read func() (any, error)) error {
-	select {
-	case s.historyTurn <- struct{}{}:
-		defer func() { <-s.historyTurn }()
-	case <-r.Context().Done():
-		return r.Context().Err()
+// granted consults only the authority records. The creator of a dynamic queue has no right to the past of its name.
+// It gets a record for a permanent one, and can keep that when it deletes the queue. So a user's own record for the exact name
+// counts only for a predefined queue.
+func (s *Server) granted(id auth.Identity, need access.Need) bool {
+	own := "AUTHREC PROFILE(" + need.Name + ") " + auth.Principal + "(" + id.User + ")"
+	lacks, by := s.opt.Manager.Access().Missing(&id, &need)
+	if need.Type != "QUEUE" || !slices.Contains(by, own) || s.isPredefined(need.Name) {
+		return lacks == 0
 	}
-	reply, err := read()
-	if err == nil {
-		exchange.WriteJSON(w, http.StatusOK, reply)
-	}
-	return err
+	id.User = ""
+	lacks, by = s.opt.Manager.Access().Missing(&id, &need)
+	return lacks == 0 && !slices.Contains(by, own) // a directory's name for the user can lead to the record too
 }
 
-// granted consults only the authority records. The creator of a dynamic queue has no right to the past of its name.
-func (s *Server) granted(id auth.Identity, need access.Need) bool {
-	lacks, _ := s.opt.Manager.Access().Missing(&id, &need)
-	return lacks == 0
+func (s *Server) isPredefined(queue string) bool {
+	o := s.opt.Manager.Lookup(qmgr.ClassQueue, queue)
+	if o == nil {
+		return false
+	}
+	d := o.Def()
+	return d != nil && (d.Kind != "QLOCAL" || d.Get("DEFTYPE") == "PREDEFINED")
 }
 
 // historyQuery reads the parameters, and limits the query to what the caller may see.
@@ -77,7 +81,7 @@ func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.serveHistory(w, r, func() (any, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
+	return s.historyGate.serve(w, r, func() (any, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
 }
 
 // getDepths serves qmgrd history --depth and the console.
@@ -90,7 +94,7 @@ func (s *Server) getDepths(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	return s.serveHistory(w, r, func() (any, error) { return s.opt.History.Depths(r.Context(), queues, q) })
+	return s.historyGate.serve(w, r, func() (any, error) { return s.opt.History.Depths(r.Context(), queues, q) })
 }
 
 // chartPoints returns the recent points with which a live chart of the console begins.
@@ -98,8 +102,7 @@ func (s *Server) chartPoints(r *http.Request, queues map[string]bool, period tim
 	if s.opt.History == nil {
 		return nil, nil
 	}
-	depths, err := s.opt.History.Reader(r.Context()).Depths(r.Context(), queues, history.Query{Since: s.opt.Clock.Now().Add(-period)})
-	return depths.Points, err
+	return s.opt.History.Reader(r.Context()).Points(r.Context(), queues, s.opt.Clock.Now().Add(-period))
 }
 
 func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
@@ -115,7 +118,7 @@ func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 			return !s.granted(id, access.Need{Type: "QUEUE", Name: name, Auth: auth.Display})
 		})
 	}
-	return s.serveHistory(w, r, func() (any, error) {
+	return s.historyGate.serve(w, r, func() (any, error) {
 		points, err := s.chartPoints(r, queues, time.Hour)
 		return console.TrafficOf(points), err
 	})
@@ -123,7 +126,7 @@ func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 
 // getTopicHistory returns pairs of a time in Unix milliseconds and TPCOUNT.
 func (s *Server) getTopicHistory(w http.ResponseWriter, r *http.Request) error {
-	return s.serveHistory(w, r, func() (any, error) {
+	return s.historyGate.serve(w, r, func() (any, error) {
 		points, err := s.chartPoints(r, nil, 24*time.Hour)
 		counts := make([][2]int64, len(points))
 		for i, p := range points {

@@ -142,7 +142,7 @@ type Server struct {
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 
 	statusTurn  chan struct{} // see queueStatuses
-	historyTurn chan struct{} // see serveHistory
+	historyGate *historyGate
 }
 
 // New makes the door; Serve opens it.
@@ -152,7 +152,7 @@ func New(o Options) *Server {
 		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
 		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate, CheckLoginIssuer: o.CheckLoginIssuer})
-	s.statusTurn, s.historyTurn = make(chan struct{}, 1), make(chan struct{}, 1)
+	s.statusTurn, s.historyGate = make(chan struct{}, 1), newHistoryGate(membudget.Limit())
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	routes := s.guard(s.routes())
 	s.pieces = piecewise.NewServer(routes, o.Clock, exchange.LoggedIn)

@@ -58,3 +58,49 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(SHOWN) GROUP('viewers') AUTHADD(DSP)`)
 	contains(t, chart("SHOWN"), ",1]")
 	lacks(t, chart("HIDDEN"), ",1]")
 }
+
+func TestCreatorOfADynamicQueueDoesNotSeeAnEarlierQueueOfThatName(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.MQSC(`DEFINE QMODEL(MODEL.TEMPDYN) DEFTYPE(TEMPDYN)
+DEFINE QMODEL(MODEL.PERMDYN) DEFTYPE(PERMDYN)
+DEFINE QLOCAL(TEMPDYN) DEFPSIST(YES)
+DEFINE QLOCAL(PERMDYN) DEFPSIST(YES)
+SET AUTHREC OBJTYPE(QMGR) GROUP('clerks') AUTHADD(CONNECT,INQ)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(MODEL.*) GROUP('clerks') AUTHADD(BROWSE,GET,DSP)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('clerk') AUTHADD(BROWSE)`)
+	r.addUser("clerk", "clerks")
+	r.addUser("chief", "mqm")
+	queues := []string{"TEMPDYN", "PERMDYN"}
+	for _, queue := range queues {
+		r.PutMessage(queue, mq.NewText("secret"))
+		r.MQSC("DELETE QLOCAL(%s) PURGE", queue)
+	}
+	r.MQSC("ALTER QMGR CONNAUTH(FILE)\nREFRESH SECURITY")
+	c, err := r.connect(as("clerk"))
+	check(t, err)
+	defer c.Close()
+	get := func(status int, user, query string) string {
+		return r.send(status, r.browser(), r.request(user, "GET", "/qmgrd/history"+query, nil))
+	}
+	hidden := func(queue string) {
+		contains(t, get(200, "chief", "?queue="+queue), "put on "+queue)
+		lacks(t, get(200, "clerk", "")+get(200, "clerk", "?queue=*"), queue)
+		get(403, "clerk", "?queue="+queue)
+		get(403, "clerk", "/depth?queue="+queue)
+	}
+	var created *mq.Queue
+	for _, queue := range queues {
+		created, err = c.OpenWith(t.Context(), "MODEL."+queue, mq.InputExclusive, mq.OpenOptions{DynamicName: queue})
+		check(t, err)
+		check(t, c.Put1(t.Context(), queue, mq.NewText("own"), mq.PutOptions{})) // only as its creator
+		hidden(queue)
+	}
+	check(t, created.Close(t.Context()))
+	r.MQSC("DELETE QLOCAL(PERMDYN) PURGE AUTHREC(NO)")
+	hidden("PERMDYN")
+
+	r.MQSC("SET AUTHREC OBJTYPE(QUEUE) PROFILE(PERMDYN) GROUP('clerks') AUTHADD(BROWSE)")
+	contains(t, get(200, "clerk", "?queue=PERMDYN"), "put on PERMDYN")
+	get(200, "clerk", "?queue=ORDERS")
+}

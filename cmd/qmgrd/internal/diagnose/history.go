@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/internal/many"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
@@ -115,6 +117,7 @@ type historySource struct {
 	client  *api.Client
 	files   history.Reader // of a local one
 	answer  *history.Answer
+	failure error // why there is no answer
 }
 
 // historySources are the queue managers of a command.
@@ -140,6 +143,7 @@ func (s *historySources) each(e *cli.Env, asJSON bool, do func(*cli.Env, *histor
 			}
 		}
 		if source.client == nil { // the first call has reported why
+			source.failure = cmp.Or(source.failure, err)
 			return err
 		}
 		return do(e, source)
@@ -177,7 +181,7 @@ func (s *historySource) events(e *cli.Env, parameters url.Values) error {
 		answer, err = s.reader(e).Events(e.Ctx, q)
 	}
 	if err != nil {
-		s.client, s.answer = nil, nil
+		s.client, s.answer, s.failure = nil, nil, err
 		return err
 	}
 	s.answer = &answer
@@ -247,19 +251,34 @@ type placedCoverage struct {
 	Unfollowed bool   `json:"unfollowed,omitempty"`
 	history.Coverage
 	Growth *history.Growth `json:"growth,omitempty"`
+	Notice string          `json:"notice,omitempty"`
+}
+
+// mergeEvents orders the events by time. Two names can lead to one queue manager, so it leaves out what an earlier answer has too.
+// It compares events, because the instances of a replicated queue manager share a name and a QMID, but not a history.
+func mergeEvents(answers []*historySource) (events []placedEvent) {
+	listed := map[placedEvent]int{}
+	for _, source := range answers {
+		inAnswer := map[placedEvent]int{} // one answer can have equal events, such as two copies of a publication
+		for _, event := range source.answer.Events {
+			key := placedEvent{place{QMgr: source.place().QMgr}, event}
+			if inAnswer[key]++; inAnswer[key] > listed[key] {
+				listed[key]++
+				events = append(events, placedEvent{source.place(), event})
+			}
+		}
+	}
+	slices.SortStableFunc(events, func(a, b placedEvent) int { return a.Time.Compare(b.Time) })
+	return events
 }
 
 func (s *historySources) printEvents(e *cli.Env, parameters url.Values, q history.Query, asJSON bool) error {
 	failure := s.follow(e, parameters, q)
 	answers := s.answers()
-	var events []placedEvent
+	events := mergeEvents(answers)
 	for _, source := range answers {
-		for _, event := range source.answer.Events {
-			events = append(events, placedEvent{source.place(), event})
-		}
 		source.answer.Coverage.Describe(time.Local)
 	}
-	slices.SortStableFunc(events, func(a, b placedEvent) int { return a.Time.Compare(b.Time) })
 	out := bufio.NewWriter(e.Stdout)
 	if asJSON {
 		for _, event := range events {
@@ -314,7 +333,20 @@ func (s *historySources) printStory(out io.Writer, events []placedEvent, q histo
 	}
 	for _, source := range s.list {
 		if source.answer == nil && source.name != "" {
-			fmt.Fprintln(out, textfile.Escape(source.name+": It has not answered, so its events are missing."))
+			fmt.Fprintln(out, textfile.Escape(source.name+": "+whyUnanswered(source.failure)+", so its events are missing."))
 		}
 	}
+}
+
+func whyUnanswered(err error) string {
+	refusal, refused := errors.AsType[*adminsock.Refusal](err)
+	switch {
+	case !refused:
+		return "It has not answered"
+	case refusal.Status == http.StatusUnauthorized:
+		return "It refused the login"
+	case refusal.Status == http.StatusForbidden:
+		return "It refused the request for lack of authority"
+	}
+	return "It refused the request"
 }

@@ -42,7 +42,8 @@ func printDepths(e *cli.Env, s *historySource, parameters url.Values, asJSON boo
 		for _, p := range d.Points {
 			_ = cli.WriteJSON(out, placedPoint{s.place(), p}, "") // Flush returns the error
 		}
-		last := placedCoverage{place: s.place(), Op: "coverage", More: d.Omitted > 0, Coverage: d.Coverage, Growth: d.Growth}
+		last := placedCoverage{place: s.place(), Op: "coverage", More: d.Omitted > 0, Coverage: d.Coverage, Growth: d.Growth,
+			Notice: d.Notice}
 		_ = cli.WriteJSON(out, last, "")
 		return out.Flush()
 	}

@@ -41,16 +41,18 @@ function depthCharts(view, queue) {
   const charts = stack(), period = select(PERIODS, '48');
   period.ariaLabel = 'Period';
   period.onchange = view.load(async () => {
-    /** @type {{points: DepthPoint[] | null, coverage: Coverage}} */
+    /** @type {{points: DepthPoint[] | null, notice?: string, coverage: Coverage}} */
     const reply = await get('qmgrd/history/depth', { queue, since: new Date(Date.now() - Number(period.value) * 3600000).toISOString() });
     const points = reply.points ?? [];
     /** @param {'puts' | 'gets'} key @returns {import('./chart.js').Point[]} */
     const rates = key => points.filter(p => p.seconds >= 1).map(p => [Date.parse(p.time), p[key] / p.seconds]);
+    const notes = muted([reply.notice ?? '', ...reply.coverage.notes]);
+    if (reply.notice && !points.length) return () => update(charts, notes);
     return () => update(charts, columns(
       chart('Depth', { label: 'queued', tone: 'accent', points: points.map(p => [Date.parse(p.time), p.depth]) }),
       chart('Messages per second', { label: 'in', tone: 'accent', points: rates('puts') },
         { label: 'out', tone: 'good', points: rates('gets') })),
-    muted(reply.coverage.notes));
+    notes);
   });
   return stack(h('div', { class: 'bar' }, period), charts);
 }

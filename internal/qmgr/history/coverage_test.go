@@ -1,0 +1,113 @@
+package history
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+func TestEveryPeriodThatAShareLacksIsAGap(t *testing.T) {
+	damages := map[string]func(name string, earlierRuns int64) error{
+		"emptied":     func(name string, _ int64) error { return os.Truncate(name, 0) },
+		"overwritten": func(name string, _ int64) error { return os.WriteFile(name, bytes.Repeat([]byte("junk"), 100), 0o600) },
+		"removed":     func(name string, _ int64) error { return os.Remove(name) },
+		"rolled back": os.Truncate,
+	}
+	for kind := range routine + 1 {
+		for how, damage := range damages {
+			t.Run(fmt.Sprint(kind, " ", how), func(t *testing.T) {
+				scenario(t, func(r *rig) {
+					run := func() (during time.Time) {
+						time.Sleep(time.Minute)
+						r.start(0)
+						defer r.stop()
+						time.Sleep(100 * time.Millisecond)
+						return time.Now().Add(-time.Millisecond)
+					}
+					run()
+					info, err := os.Stat(fileName(r.dir, kind, 1))
+					r.check(err)
+					lost := run()
+					want := func(when string, gaps int) {
+						c := r.find(Query{Since: lost, Until: lost}).Coverage
+						if len(c.Gaps) != gaps || gaps > 0 && c.Gaps[0].Reason != GapDamaged ||
+							strings.Contains(fmt.Sprint(c.Notes), "1970") {
+							t.Errorf("%s: %q", when, c.Notes)
+						}
+					}
+					want("intact", 0)
+					r.check(damage(fileName(r.dir, kind, 1), info.Size()))
+					want("stopped", 1)
+					r.start(0)
+					want("running", 1)
+					r.stop()
+					want("stopped again", 1)
+				})
+			})
+		}
+	}
+}
+
+func TestShortGapsShowTheirLength(t *testing.T) {
+	c := Coverage{From: micros(1e6), To: micros(9e6),
+		Gaps: []Gap{{From: micros(2.1e6), To: micros(2.4e6)}, {From: micros(3e6), To: micros(3e6)}}}
+	c.Describe(time.UTC)
+	if !strings.HasPrefix(c.Notes[1], "Gap from 1970-01-01 00:00:02.100 UTC to 1970-01-01 00:00:02.400 UTC:") ||
+		!strings.HasPrefix(c.Notes[2], "Gap at 1970-01-01 00:00:03.000 UTC:") {
+		t.Errorf("%q", c.Notes)
+	}
+}
+
+func TestEntriesBeyondTheQuotaAreFoundAndNotClaimedForLonger(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(4 << 20)
+		defer r.stop()
+		var quota Quota
+		clearQueue := func() {
+			quota.Record(r.History, time.Now(), Committed, &Note{Op: Clear, Queue: "Q", Time: time.Now().UnixMicro(),
+				Detail: &Detail{Count: 1}})
+		}
+		for range quotaEntries {
+			clearQueue()
+		}
+		time.Sleep(time.Second)
+		r.record(Put, 1, 1)
+		clearQueue()
+		a := r.find(Query{MsgIDs: []mqi.ID{id(1)}})
+		if len(a.Events) != 2 || !a.Events[1].Probable || !a.Coverage.LossesLimitedUntil.IsZero() {
+			t.Errorf("%+v", a)
+		}
+		for round := 1; round <= 30; round++ {
+			r.record(Put, round*10_000, 5000)
+			time.Sleep(time.Second)
+		}
+		c := r.find(Query{}).Coverage
+		limited := slices.ContainsFunc(c.Notes, func(note string) bool { return strings.Contains(note, "only 1000 of those an hour") })
+		if !c.LossesFrom.Before(c.From) || !c.LossesLimitedUntil.Equal(c.From) || !limited {
+			t.Errorf("%+v", c)
+		}
+	})
+}
+
+func TestDeletedQueueKeepsItsDepths(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.queues = func(minute int, visit func(Activity)) {
+			if minute == 0 {
+				visit(Activity{Queue: "Q", Depth: 5})
+			}
+		}
+		r.start(0)
+		defer r.stop()
+		time.Sleep(sampleInterval + time.Second)
+		d, err := r.Depths(r.t.Context(), map[string]bool{"Q": true}, Query{})
+		if err != nil || len(d.Points) != 2 || d.Points[0].Depth != 5 || !strings.HasSuffix(d.Summary(time.UTC), noSuchQueue) {
+			t.Errorf("%+v, %v", d, err)
+		}
+	})
+}
