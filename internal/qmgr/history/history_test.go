@@ -20,6 +20,7 @@ import (
 	"unsafe"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -428,6 +429,9 @@ func TestEntriesReadBackAsWritten(t *testing.T) {
 }
 
 func TestRecordingAllocatesNothing(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("the lock checks allocate")
+	}
 	h, now := New(Options{Memory: 1 << 30, MemoryShort: func() bool { return false }}), time.Now()
 	n := &Note{Op: Put, Queue: "Q", Party: shop, Persistent: true}
 	if allocations := testing.AllocsPerRun(1000, func() { h.Record(now, Committed, n) }); allocations > 0 || unsafe.Sizeof(*n) > 128 {
