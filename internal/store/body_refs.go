@@ -188,19 +188,30 @@ func (s *state) readPinned(body extents, buf []byte, fn func(offset uint32, chun
 
 // readPinnedPiece is an extentReader. It opens the file each time.
 func (s *state) readPinnedPiece(b []byte, piece ref, skip uint32) (name string, err error) {
-	name = s.names.nameOf(piece.file())
-	f, err := s.fs.OpenFile(name, os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return name, pinnedFileMissing(name)
-	}
-	if isFull(err) {
-		return name, full(err)
-	}
+	f, err := s.openPinnedFile(piece.file())
 	if err != nil {
-		return name, fmt.Errorf("store: %w", err)
+		return s.names.nameOf(piece.file()), err
 	}
 	defer f.Close()
-	return name, readErr(name, readFull(pinnedReader{f}, b, piece.at()+int64(skip)))
+	return readPiece(f, b, piece, skip)
+}
+
+func (s *state) openPinnedFile(id fileID) (vfs.File, error) {
+	name := s.names.nameOf(id)
+	f, err := s.fs.OpenFile(name, os.O_RDONLY, 0)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, pinnedFileMissing(name)
+	case isFull(err):
+		return nil, full(err)
+	case err != nil:
+		return nil, fmt.Errorf("store: %w", err)
+	}
+	return f, nil
+}
+
+func readPiece(f vfs.File, b []byte, piece ref, skip uint32) (name string, err error) {
+	return f.Name(), readErr(f.Name(), readFull(pinnedReader{f}, b, piece.at()+int64(skip)))
 }
 
 func pinnedFileMissing(name string) error {

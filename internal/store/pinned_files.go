@@ -24,14 +24,11 @@ type openPinned struct {
 // readForGet is readPinnedPiece, but may leave the file open. Checks do not use it, because they must notice a missing file.
 func (s *state) readForGet(b []byte, piece ref, skip uint32) (name string, err error) {
 	open := &s.openPinned
-	read := func(f vfs.File) (string, error) {
-		return f.Name(), readErr(f.Name(), readFull(pinnedReader{f}, b, piece.at()+int64(skip)))
-	}
 	for try := 0; try < 2 && piece.n < maxReadViaOpen; try++ {
 		open.mu.RLock()
 		if f := open.files[piece.file()]; f != nil {
 			defer open.mu.RUnlock()
-			return read(f)
+			return readPiece(f, b, piece, skip)
 		}
 		open.mu.RUnlock()
 		open.mu.Lock()
@@ -45,7 +42,7 @@ func (s *state) readForGet(b []byte, piece ref, skip uint32) (name string, err e
 	open.mu.Lock() // no descriptor is free, so no other get may close the file before it is read
 	defer open.mu.Unlock()
 	if f := s.keepOpenLocked(piece.file()); f != nil {
-		return read(f)
+		return readPiece(f, b, piece, skip)
 	}
 	return name, err
 }

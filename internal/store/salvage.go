@@ -86,7 +86,8 @@ func (s *state) describeRecord(d damagedRecord) string {
 // findDamage checks every record, until next returns an error. first is false for further damage to the same message.
 // visit runs within a transaction.
 func (s *state) findDamage(next func() error, visit func(d damagedRecord, first bool)) error {
-	var bodies checkedBodies
+	bodies := checkedBodies{files: newHeldFiles(s)}
+	defer bodies.files.close()
 	seen := map[messageKey]bool{}
 	return s.view(func(tx *bolt.Tx) error {
 		return tx.ForEach(func(name []byte, bucket *bolt.Bucket) error {

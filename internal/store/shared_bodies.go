@@ -46,6 +46,7 @@ func mayRepeatABody(ops []logOp) bool {
 type checkedBodies struct {
 	intact map[ref]bool // by the last piece, which has the checksum
 	buf    []byte
+	files  *heldFiles // nil opens a file for each read, as a pass must if checkpoints go on
 }
 
 // check verifies the pinned body of a message, and returns the number of bytes that it read.
@@ -57,7 +58,11 @@ func (c *checkedBodies) check(s *state, body extents, q QID, key []byte) (int, e
 	if c.intact == nil {
 		c.intact, c.buf = map[ref]bool{}, make([]byte, chunkSize)
 	}
-	err := s.readPinned(body, c.buf, ignoreChunk)
+	read := s.readPinnedPiece
+	if c.files != nil {
+		read = c.files.read
+	}
+	err := body.readChunks(read, c.buf, ignoreChunk)
 	if err == nil && !s.pins.hasOneReference(id) {
 		c.intact[id] = true
 	}

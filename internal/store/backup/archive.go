@@ -17,7 +17,7 @@ const (
 	formatVersion = 1
 	sparseVersion = 2 // the archive has sparse members
 	manifestName  = "qmgrd-backup.json"
-	bufferSize    = 16 << 10
+	bufferSize    = 256 << 10
 )
 
 // Manifest describes an archive.
