@@ -17,7 +17,7 @@ export function manualLink(name, text) {
   return link('manual', { page, section }, text);
 }
 
-/** Links a finding to its section. One from an older release names none. @param {{manual?: string}} finding */
+/** Links a finding to its section. A route that gives no answer names none. @param {{manual?: string}} finding */
 export const helpLink = finding => manualLink(finding.manual ?? 'troubleshooting', 'Help');
 
 /** @param {Part} part @returns {Node | string} */
