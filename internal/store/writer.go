@@ -408,15 +408,28 @@ func (e *unitEncoder) release() {
 // frees unused ones.
 var largePayloads sync.Pool
 
-// takeLargePayload moves the payload to a pooled buffer, if there is one, instead of letting it grow to a large size.
-func (e *unitEncoder) takeLargePayload(size int) {
-	if size <= cap(e.payload) || size < payloadKept/2 || cap(e.payload) > payloadKept {
+// growPayload makes the payload's capacity at least size. It doubles, because append's smaller steps would allocate five times the final
+// size. Beyond payloadKept, it sets the encoder's own buffer aside and tries a pooled one first.
+func (e *unitEncoder) growPayload(size int) {
+	if size <= cap(e.payload) {
 		return
 	}
-	large, _ := largePayloads.Get().(*[]byte)
-	if large != nil {
-		e.small, e.payload = e.payload, append((*large)[:0], e.payload...)
+	var larger []byte
+	limit := payloadKept
+	if size > payloadKept {
+		limit = max(size, e.w.opsMax())
+		if cap(e.payload) <= payloadKept {
+			e.small = e.payload
+			pooled, _ := largePayloads.Get().(*[]byte)
+			if pooled != nil {
+				larger = (*pooled)[:0]
+			}
+		}
 	}
+	if cap(larger) < size {
+		larger = make([]byte, 0, min(2*size, limit))
+	}
+	e.payload = append(larger, e.payload...)
 }
 
 func (e *unitEncoder) isLarge(b []byte) bool { return len(b) > e.w.inlineMax() }
@@ -476,7 +489,7 @@ func (e *unitEncoder) op(o *op) error {
 			return err
 		}
 	}
-	e.takeLargePayload(len(e.payload) + need)
+	e.growPayload(len(e.payload) + need)
 	e.payload = append(e.payload, byte(o.kind), byte(o.table), 0, 0)
 	e.payload = le.AppendUint32(e.payload, uint32(o.q))
 	e.payload = le.AppendUint64(e.payload, uint64(o.s))
