@@ -34,7 +34,7 @@ type mdParser struct{}
 func (mdParser) Parse(n *esql.Node, data []byte, o esql.ParseOptions) error {
 	md, _, err := mqi.ParseMD(data, codingOf(o))
 	if err == nil {
-		appendFields(n, mdFields(&md))
+		appendMD(n, &md)
 	}
 	return err
 }
@@ -42,7 +42,7 @@ func (mdParser) Parse(n *esql.Node, data []byte, o esql.ParseOptions) error {
 func (mdParser) Serialize(n *esql.Node, o esql.ParseOptions) ([]byte, error) {
 	md := mqi.DefaultMD()
 	md.Version = mqi.MQMD_VERSION_2
-	if err := readFields(n, mdFields(&md), o, nil); err != nil {
+	if err := readMD(n, &md, o); err != nil {
 		return nil, err
 	}
 	return mqi.AppendMD(nil, &md, codingOf(o))

@@ -21,8 +21,9 @@ type field struct {
 	length int // of text
 }
 
-func mdFields(md *mqi.MD) []field {
-	return []field{
+// mdFields returns an array, so that the fields stay on the caller's stack.
+func mdFields(md *mqi.MD) [28]field {
+	return [...]field{
 		{name: "Encoding", number: &md.Encoding},
 		{name: "CodedCharSetId", number: &md.CodedCharSetID},
 		{name: "Format", text: &md.Format, length: 8},
@@ -133,6 +134,16 @@ func appendFields(header *esql.Node, fields []field) {
 	}
 }
 
+func appendMD(header *esql.Node, md *mqi.MD) {
+	fields := mdFields(md)
+	appendFields(header, fields[:])
+}
+
+func readMD(header *esql.Node, md *mqi.MD, o esql.ParseOptions) error {
+	fields := mdFields(md)
+	return readFields(header, fields[:], o, nil)
+}
+
 // readFields copies a header's tree, which may be nil, into its structure. Other children go to folder if it is not nil.
 func readFields(header *esql.Node, fields []field, o esql.ParseOptions, folder func(*esql.Node) error) error {
 	if header == nil {
@@ -161,7 +172,8 @@ func readFields(header *esql.Node, fields []field, o esql.ParseOptions, folder f
 
 // FieldValue converts a value, which may be NULL, to the type of a header's field.
 func FieldValue(header, name string, v esql.Value) (esql.Value, error) {
-	fields := mdFields(&mqi.MD{})
+	ofMD := mdFields(&mqi.MD{})
+	fields := ofMD[:]
 	if isHeader(header) {
 		fields = newHeader(header).fields
 	}

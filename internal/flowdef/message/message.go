@@ -35,7 +35,7 @@ func NewRoot() *esql.Node {
 // Parse builds the tree of a message. It fails only for a malformed MQRFH2 that is not part of a dead letter.
 func Parse(m Message) (root *esql.Node, err error) {
 	root = NewInputRoot("MQ")
-	appendFields(AddPart(root, "MQMD"), mdFields(&m.MD))
+	appendMD(AddPart(root, "MQMD"), &m.MD)
 	o := esql.ParseOptions{Format: m.MD.Format, Encoding: int64(m.MD.Encoding), CCSID: int64(m.MD.CodedCharSetID)}
 	for i := 0; i < maxHeaders && headerNames[o.Format] != "" && err == nil; i++ {
 		n := AddPart(root, headerNames[o.Format])
@@ -134,7 +134,7 @@ func Serialize(root *esql.Node, o esql.ParseOptions) (Message, error) {
 	body := describe(p.body)
 	m := Message{MD: mqi.DefaultMD(), Domain: body.domain}
 	m.MD.Format = body.format
-	if err := cmp.Or(readProperties(p.properties, &m.MD, o.Now), readFields(p.md, mdFields(&m.MD), o, nil)); err != nil {
+	if err := cmp.Or(readProperties(p.properties, &m.MD, o.Now), readMD(p.md, &m.MD, o)); err != nil {
 		return m, err
 	}
 	m.MD.Version, m.MD.Format = mqi.MQMD_VERSION_2, body.formatFor(m.MD.Format)

@@ -126,7 +126,7 @@ func readProperties(properties *esql.Node, md *mqi.MD, now time.Time) error {
 	fields := mdFields(md)
 	for _, m := range mirrors {
 		if v := Value(properties, m.property); !v.IsNull() {
-			if err := findField(fields, m.field).set(toField(v), now); err != nil {
+			if err := findField(fields[:], m.field).set(toField(v), now); err != nil {
 				return fmt.Errorf("field Properties.%s: %w", m.property, err)
 			}
 		}
