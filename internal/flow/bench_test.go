@@ -2,9 +2,7 @@ package flow_test
 
 import (
 	"cmp"
-	"io"
 	"os"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -55,9 +53,9 @@ func BenchmarkOpenAggregations(b *testing.B) {
 			s.queueReplies(answered)
 			s.MQSC("START FLOW(FANIN)")
 			b.ReportMetric(s.fanInRate(answered), "aggregations/s")
-			b.ReportMetric(s.metric("process_resident_memory_bytes")/(1<<20), "resident-MiB")
+			b.ReportMetric(s.Metric("process_resident_memory_bytes")/(1<<20), "resident-MiB")
 			b.ReportMetric(float64(max(opening, s.PeakMemory())), "peak-MiB")
-			b.ReportMetric(s.metric("go_memstats_heap_inuse_bytes")/(1<<20), "heap-MiB")
+			b.ReportMetric(s.Metric("go_memstats_heap_inuse_bytes")/(1<<20), "heap-MiB")
 			s.WaitFor("DISPLAY AGGRSTATUS(BOOKING)", "OPEN("+size+")")
 		})
 	}
@@ -73,12 +71,12 @@ func BenchmarkDeployment(b *testing.B) {
 			s.openUnanswered(open)
 			s.runExample("suppliers.mqsc")
 			s.Restart() // so that no checkpoint of those is measured
-			before := s.metric("process_cpu_seconds_total")
+			before := s.Metric("process_cpu_seconds_total")
 			var idle, busy []float64
 			for i := range deployments {
 				idle = append(idle, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
 			}
-			b.ReportMetric((s.metric("process_cpu_seconds_total")-before)*1000/deployments, "cpu-ms/deployment")
+			b.ReportMetric((s.Metric("process_cpu_seconds_total")-before)*1000/deployments, "cpu-ms/deployment")
 			for i := range deployments / 3 {
 				s.book(1, 50, oneDay)
 				busy = append(busy, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
@@ -99,11 +97,12 @@ func BenchmarkBookings(b *testing.B) {
 			s.runExample("booking.mqsc", "suppliers.mqsc")
 			s.MQSC("STOP FLOW(FANOUT)")
 			s.book(1, n, oneDay)
-			before, start := s.metric("process_cpu_seconds_total"), time.Now()
+			allocated, before, start := s.Metric("go_memstats_alloc_bytes_total"), s.Metric("process_cpu_seconds_total"), time.Now()
 			s.MQSC("START FLOW(FANOUT)")
 			s.awaitDepth("BOOKING.DONE", n)
 			b.ReportMetric(n/time.Since(start).Seconds(), "bookings/s")
-			b.ReportMetric((s.metric("process_cpu_seconds_total")-before)*1e6/n, "cpu-µs/booking")
+			b.ReportMetric((s.Metric("process_cpu_seconds_total")-before)*1e6/n, "cpu-µs/booking")
+			b.ReportMetric((s.Metric("go_memstats_alloc_bytes_total")-allocated)/n, "B/booking")
 		})
 	}
 }
@@ -119,21 +118,6 @@ func (s server) openUnanswered(n int) {
 			s.MQSC("CLEAR QLOCAL(BOOKING.%s)", supplier)
 		}
 	}
-}
-
-func (s server) metric(name string) float64 {
-	response, err := s.HTTP().Get("http://localhost/metrics")
-	s.check(err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	s.check(err)
-	match := regexp.MustCompile(`(?m)^` + name + ` (.*)`).FindSubmatch(text)
-	if match == nil {
-		s.t.Fatalf("there is no metric %s", name)
-	}
-	value, err := strconv.ParseFloat(string(match[1]), 64)
-	s.check(err)
-	return value
 }
 
 // BenchmarkMessageSize compares the queue manager's CPU time for messages of 390 kB and of ten times that.
@@ -152,10 +136,10 @@ func BenchmarkMessageSize(b *testing.B) {
 			cost := func(size, count int) float64 {
 				s.MQSC("STOP FLOW(F); CLEAR QLOCAL(O.OUT)")
 				s.putPersistent("F.IN", order(size), count)
-				before := s.metric("process_cpu_seconds_total")
+				before := s.Metric("process_cpu_seconds_total")
 				s.MQSC("START FLOW(F)")
 				s.awaitDepth("O.OUT", count)
-				return (s.metric("process_cpu_seconds_total") - before) / float64(count)
+				return (s.Metric("process_cpu_seconds_total") - before) / float64(count)
 			}
 			small, large := cost(390_000, 100), cost(3_900_000, 10)
 			b.ReportMetric(large*1000, "cpu-ms/large")

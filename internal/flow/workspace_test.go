@@ -263,7 +263,7 @@ func TestANewLibraryReachesOnlyTheFlowsThatStart(t *testing.T) {
 	})
 }
 
-func (s server) cpuSeconds() float64 { return s.metric("process_cpu_seconds_total") }
+func (s server) cpuSeconds() float64 { return s.Metric("process_cpu_seconds_total") }
 
 // startCost restarts the queue manager, and returns the CPU time until it is ready. It takes the least of three starts.
 func (s server) startCost() (seconds float64) {
@@ -281,7 +281,7 @@ func BenchmarkWorkspaceStart(b *testing.B) {
 	s.deploy(realisticWorkspace.script(), false)
 	all := s.startCost()
 	time.Sleep(5 * time.Second)
-	b.ReportMetric(s.metric("process_resident_memory_bytes")/1e6, "idle-MB")
+	b.ReportMetric(s.Metric("process_resident_memory_bytes")/1e6, "idle-MB")
 	s = startServer(b)
 	s.deploy(workspace{1, realisticWorkspace.libraryFiles}.script()+"STOP FLOW(S0_OUT)\nDELETE FLOW(S0_OUT)\n", false)
 	one := s.startCost()

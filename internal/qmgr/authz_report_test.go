@@ -98,7 +98,7 @@ func TestEnclosedDescriptorGivesAReportNoAuthority(t *testing.T) {
 	inner := mqi.DefaultMD()
 	inner.Report, inner.ReplyToQ, inner.UserIdentifier = mqi.MQRO_EXPIRATION_WITH_FULL_DATA, "SECRET.Q", "root"
 	inner.Priority, inner.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
-	_, transmitted := xmitq.Wrap(&inner, "Q", "OTHER", 1208)
+	_, transmitted := xmitq.Wrap(&inner, nil, "Q", "OTHER", 1208)
 	delay := delaymsg.Header{Queue: "Q", Format: mqi.MQFMT_XMIT_Q_HEADER}
 	for name, c := range map[string]struct {
 		format  string

@@ -68,8 +68,10 @@ func (g *getting) readPart(x *found) (store.Rec, error) {
 	switch {
 	case x.uncommitted():
 		return g.c.work.readOwn(g.q, x.slot, x.e.Seq)
-	case g.parked != nil && g.q.shared == nil: // its caller does not change the data
-		return g.c.m.opt.Store.Peek(g.q.qid, x.e.Seq, g.buffer)
+	case (g.parked != nil || g.c.opt.ReadsOnly) && g.q.shared == nil: // the caller does not change the data
+		rec, err := g.c.m.opt.Store.Peek(g.q.qid, x.e.Seq, g.buffer)
+		rec.Body = slices.Clip(rec.Body) // or an append could write to the store's memory
+		return rec, err
 	}
 	return g.q.read(x.slot, x.e.Seq)
 }

@@ -17,15 +17,14 @@ func (m *Manager) envelope(r *resolved, h *msghead.Head, body []byte) (*msghead.
 	in := *h
 	body = m.propsToData(&in, body)
 	out := in
-	var hdr []byte
 	qmName := r.qmName
 	if r.hop != nil {
 		qmName = r.hop.QMgrName
 	}
-	out.MD, hdr = xmitq.Wrap(&in.MD, r.qName, qmName, m.ccsid())
+	out.MD, body = xmitq.Wrap(&in.MD, body, r.qName, qmName, m.ccsid())
 	r.hop.stamp(&out.MD)
 	out.MD.MsgID = m.newID("AMQ ")
-	return &out, append(hdr, body...)
+	return &out, body
 }
 
 // propsToData moves a message's properties into an MQRFH2 at the front of the data: what leaves the queue manager has no

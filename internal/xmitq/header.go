@@ -37,11 +37,11 @@ func ParseHeader(msg []byte, encoding int32) (h Header, rest []byte, err error) 
 	return mqi.Verbatim(encoding).ParseXQH(msg)
 }
 
-// Wrap makes the message that goes to a transmission queue: the descriptor it is put with, and the header to put in
-// front of its data. The caller gives the new descriptor its MsgID; its CorrelID is the message's MsgID. What it asks of reports
+// Wrap makes the message that goes to a transmission queue: the descriptor it is put with, and a copy of its data
+// behind the header. The caller gives the new descriptor its MsgID; its CorrelID is the message's MsgID. What it asks of reports
 // is the message's, but for arrival and delivery, which are its destination's: nothing of that kind may come from here.
-func Wrap(md *mqi.MD, remoteQ, remoteQMgr string, ccsid int32) (mqi.MD, []byte) {
-	hdr := AppendHeader(make([]byte, 0, HeaderLen(md)), &Header{RemoteQName: remoteQ, RemoteQMgrName: remoteQMgr, MD: *md}, ccsid)
+func Wrap(md *mqi.MD, data []byte, remoteQ, remoteQMgr string, ccsid int32) (mqi.MD, []byte) {
+	hdr := AppendHeader(make([]byte, 0, HeaderLen(md)+len(data)), &Header{RemoteQName: remoteQ, RemoteQMgrName: remoteQMgr, MD: *md}, ccsid)
 	out := mqi.DefaultMD()
 	out.Report, out.MsgType, out.Feedback = md.Report&^mqi.MQRO_ACCEPT_UNSUP_IF_XMIT_MASK, md.MsgType, md.Feedback
 	out.ReplyToQ, out.ReplyToQMgr = md.ReplyToQ, md.ReplyToQMgr
@@ -51,7 +51,7 @@ func Wrap(md *mqi.MD, remoteQ, remoteQMgr string, ccsid int32) (mqi.MD, []byte) 
 	out.UserIdentifier, out.AccountingToken, out.ApplIdentityData = md.UserIdentifier, md.AccountingToken, md.ApplIdentityData
 	out.PutApplType, out.PutApplName, out.ApplOriginData = md.PutApplType, md.PutApplName, md.ApplOriginData
 	out.PutDate, out.PutTime = md.PutDate, md.PutTime
-	return out, hdr
+	return out, append(hdr, data...)
 }
 
 // DeadLetter is what MQDLH says. Encoding, CodedCharSetID and Format describe the data behind it.

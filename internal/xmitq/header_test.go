@@ -87,7 +87,7 @@ func TestBigEndianHeader(t *testing.T) {
 
 func TestWrap(t *testing.T) {
 	md := sample(2)
-	out, hdr := Wrap(&md, "LQ1", "QMG2", 1208)
+	out, hdr := Wrap(&md, nil, "LQ1", "QMG2", 1208)
 	if out.Format != mqi.MQFMT_XMIT_Q_HEADER || out.Encoding != mqi.MQENC_NATIVE || out.CodedCharSetID != 1208 || out.CorrelID != md.MsgID || !out.MsgID.IsZero() ||
 		out.Priority != 5 || out.Persistence != 1 || out.Expiry != 300 || out.UserIdentifier != "alice" || out.ReplyToQ != md.ReplyToQ ||
 		out.ReplyToQMgr != md.ReplyToQMgr || out.MsgType != md.MsgType || out.Feedback != md.Feedback || out.Version != 1 {
@@ -100,7 +100,7 @@ func TestWrap(t *testing.T) {
 		mqi.MQRO_EXCEPTION_WITH_DATA | mqi.MQRO_PAN: mqi.MQRO_EXCEPTION_WITH_DATA | mqi.MQRO_PAN,
 	} {
 		md.Report = report
-		if out, _ := Wrap(&md, "LQ1", "QMG2", 1208); out.Report != want {
+		if out, _ := Wrap(&md, nil, "LQ1", "QMG2", 1208); out.Report != want {
 			t.Errorf("report options %#x become %#x, want %#x", report, out.Report, want)
 		}
 	}

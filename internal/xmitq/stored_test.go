@@ -14,7 +14,7 @@ import (
 func TestHeadersKeepTheirBytes(t *testing.T) {
 	md := sample(2)
 	md.PutApplName, md.UserIdentifier, md.ApplIdentityData = "Käse €", "\xff\xfe", strings.Repeat("é", 16)+"too long"
-	_, transmission := Wrap(&md, "Q", "QM", 819)
+	_, transmission := Wrap(&md, nil, "Q", "QM", 819)
 	_, dead := Bury(&md, DeadLetter{Reason: 2053, DestQName: "news/ü", DestQMgrName: "QM", PutApplName: "Käse"}, 819)
 	for want, b := range map[string][]byte{"307b35669cf14cf5": transmission, "8ab1598343430743": dead} {
 		if got := fmt.Sprintf("%.8x", sha256.Sum256(b)); got != want {

@@ -26,7 +26,7 @@ func (m message) dead() message {
 }
 
 func (m message) transmitted() message {
-	md, header := xmitq.Wrap(&m.md, "Q", "C", 1208)
+	md, header := xmitq.Wrap(&m.md, nil, "Q", "C", 1208)
 	return message{md, append(header, m.body...)}
 }
 

@@ -126,7 +126,7 @@ func (s *session) run(a *agent) (err error) {
 	defer s.overflow.Release()
 	s.link.in.Await = func(arriving *spool.Spool) error { return s.awaitSpace(ctx, arriving) }
 	s.conn, err = s.e.qm.Connect(ctx, s.user, qmgr.ConnectOptions{ApplName: "qmgrd channel", ApplType: mqi.MQAT_QMGR, Internal: true,
-		Channel: s.name, ConnName: s.connName, Partner: s.partner.QMgr, Reserve: reserve, WaitsFor: s.waitsForCopy,
+		Channel: s.name, ConnName: s.connName, Partner: s.partner.QMgr, Reserve: reserve, WaitsFor: s.waitsForCopy, ReadsOnly: true,
 		Broken: func() { cancel(endedAbnormally.because("its connection was ended by STOP CONN")) }})
 	if mover.Reason(err) == mqi.MQRC_NOT_AUTHORIZED {
 		return notAuthorized.because("user %s: %v", s.user.User, err)

@@ -112,12 +112,12 @@ func (c *session) put(queue, qmgrName string, md mqi.MD, body []byte) error {
 // transmit puts a message on a sender's transmission queue.
 func (s *Service) transmit(c *session, to *sender, b binding, h *xmitq.Header, body []byte) error {
 	ccsid := int32(s.qm.QmgrDef().Int("CCSID"))
-	outer, header := xmitq.Wrap(&h.MD, h.RemoteQName, h.RemoteQMgrName, ccsid)
+	outer, data := xmitq.Wrap(&h.MD, body, h.RemoteQName, h.RemoteQMgrName, ccsid)
 	outer.CorrelID, outer.ApplOriginData = to.correlID, string(b)
 	if b == repositoryTraffic {
 		outer.MsgID = to.correlID // urgent
 	}
-	return c.put(to.queue(), "", outer, append(header, body...))
+	return c.put(to.queue(), "", outer, data)
 }
 
 // createQueue creates a transmission queue from the model.

@@ -25,6 +25,7 @@ type systemQueues struct {
 // connect completes the options.
 func (q *systemQueues) connect(ctx context.Context, o qmgr.ConnectOptions) (*qmgr.Conn, error) {
 	o.ApplName, o.ApplType, o.ApplDesc, o.PID, o.Internal = "qmgrd pubsub", mqi.MQAT_QMGR, "Distributed publish/subscribe", os.Getpid(), true
+	o.ReadsOnly = true
 	return q.m.Connect(ctx, q.identity, o)
 }
 

@@ -24,7 +24,7 @@ func deadLetter(t testing.TB) (mqi.MD, []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	md, xqh := xmitq.Wrap(&md, "ORDERS", "QM2", 1208)
+	md, xqh := xmitq.Wrap(&md, nil, "ORDERS", "QM2", 1208)
 	md, dlh := xmitq.Bury(&md, xmitq.DeadLetter{Reason: mqi.MQFB_XMIT_Q_MSG_ERROR, DestQName: "QM2", DestQMgrName: "QM1"}, 1208)
 	return md, slices.Concat(dlh, xqh, data)
 }

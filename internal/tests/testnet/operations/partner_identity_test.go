@@ -86,7 +86,7 @@ func TestPartnerWithoutIdentityCannotAdminister(t *testing.T) {
 				md := mqi.DefaultMD()
 				md.MsgType, md.Format, md.CodedCharSetID, md.UserIdentifier = m.Type, m.Format, m.CCSID, "mqm"
 				md.ReplyToQ, md.ReplyToQMgr, md.Priority, md.Persistence = "REPLIES", "A", 0, mqi.MQPER_NOT_PERSISTENT
-				outer, header := xmitq.Wrap(&md, commandQueue, "C", 1208)
+				outer, header := xmitq.Wrap(&md, nil, commandQueue, "C", 1208)
 				m.Format, m.Body = outer.Format, append(header, m.Body...)
 				putRemote(a, "C", "B", m)
 			},

@@ -117,7 +117,7 @@ func TestMalformedTraceLeavesAMarkedDeadLetter(t *testing.T) {
 		send := func() {
 			md, m := mqi.DefaultMD(), escapeCommand(t, "ALTER QMGR DESCR(CHANGED)")
 			md.Format, md.UserIdentifier = m.Format, "mqm"
-			_, header := xmitq.Wrap(&md, commandQueue, "C", 1208)
+			_, header := xmitq.Wrap(&md, nil, commandQueue, "C", 1208)
 			m.Format, m.Body = route.Format, append(header, m.Body...)
 			putRemote(a, "SYSTEM.CLUSTER.TRANSMIT.QUEUE", "B", m)
 			wantTexts(t, string(b.Get("DLQ").Body), "NOMCAUSER:A.B")
