@@ -95,6 +95,18 @@ func TestBatchContinuesAfterAMessageThatExceedsItsShareOfARound(t *testing.T) {
 	wantBatch(t, ctx, q, 200, mq.GetOptions{MaxLength: 1 << 20}, texts[:100], mq.TruncatedFailed)
 }
 
+func TestBatchBrowsesEachMessageOnce(t *testing.T) {
+	c, texts := serve(t, nil, "DEFINE QLOCAL(Q)", "ALTER QMGR MAXUMSGS(1)").connect(t), numbered(300)
+	texts[50], texts[200] = strings.Repeat("x", 300<<10), strings.Repeat("y", 2<<20) // more than their shares of a round
+	q, next := open(t, c, "Q", mq.Input|mq.BrowseMode|mq.Output), mq.GetOptions{Flags: mqi.MQGMO_BROWSE_NEXT}
+	put(t, q, mq.PutOptions{}, texts...)
+	wantBatch(t, ctx, q, 100, next, texts[:100], nil)
+	wantBatch(t, ctx, q, 500, next, texts[100:], nil)
+	wantBatch(t, ctx, q, 500, next, nil, mq.NoMsgAvailable)
+	wantBatch(t, ctx, q, 5, mq.GetOptions{Flags: mqi.MQGMO_BROWSE_FIRST}, nil, mq.Reason(mqi.MQRC_OPTIONS_ERROR))
+	wantBatch(t, ctx, q, 1, mq.GetOptions{}, texts[:1], nil)
+}
+
 // writeCounter calls onWrite before each write, with the number of that write.
 type writeCounter struct {
 	net.Conn
@@ -125,7 +137,7 @@ func hookedQueue(t *testing.T, s *server, onWrite func(n int32, c net.Conn)) hoo
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	q := open(t, c, "Q", mq.Input)
+	q := open(t, c, "Q", mq.Input|mq.Output)
 	writes.Store(0)
 	return hooked{q, c}
 }

@@ -205,11 +205,16 @@ func (q *Queue) Put(ctx context.Context, m *Message, o PutOptions) error {
 	if err := c.beginPut(ctx, "MQPUT", q.name, m, &o); err != nil {
 		return publicError(err)
 	}
-	err := c.put(ctx, q.name, q.h.Hobj, m, &o)
-	for c.core.Again(ctx, "MQPUT", q.name, false, &err) {
-		err = c.put(ctx, q.name, q.h.Hobj, m, &o)
+	return publicError(q.putAcrossReconnections(ctx, m, &o))
+}
+
+// putAcrossReconnections runs a put, and repeats it if it is known to have had no effect.
+func (q *Queue) putAcrossReconnections(ctx context.Context, m *Message, o *PutOptions) error {
+	err := q.c.put(ctx, q.name, q.h.Hobj, m, o)
+	for q.c.core.Again(ctx, "MQPUT", q.name, false, &err) {
+		err = q.c.put(ctx, q.name, q.h.Hobj, m, o)
 	}
-	return publicError(err)
+	return err
 }
 
 // beginPut checks what can be checked before a put is sent.
@@ -228,14 +233,10 @@ func (c *Conn) beginPut(ctx context.Context, op, object string, m *Message, o *P
 func (c *Conn) put(ctx context.Context, object string, hobj int32, m *Message, o *PutOptions) error {
 	const op = "MQPUT"
 	b := &c.putBuf
-	b.PMO, b.Data = o.pmo(), m.Body
-	m.md(&b.MD)
-	m.setContext(&b.MD, o.Flags)
 	defer func() { b.Data = nil }()
-	if err := m.withProperties(b); err != nil {
-		return fail(op, object, reasonOf(err), err)
+	if err := c.preparePut(object, m, o); err != nil {
+		return err
 	}
-	c.core.Req++
 	if o.Async {
 		c.core.NoteAsyncPut()
 		if err := c.core.SendPut(hobj, b, false); err != nil {
@@ -250,6 +251,25 @@ func (c *Conn) put(ctx context.Context, object string, hobj int32, m *Message, o
 	if err := c.core.SendPut(hobj, b, true); err != nil {
 		return fail(op, object, ConnectionBroken, c.core.Why(err))
 	}
+	return c.putReply(ctx, object, m)
+}
+
+// preparePut fills the connection's one MQPUT request, and numbers it.
+func (c *Conn) preparePut(object string, m *Message, o *PutOptions) error {
+	b := &c.putBuf
+	b.PMO, b.Data = o.pmo(), m.Body
+	m.md(&b.MD)
+	m.setContext(&b.MD, o.Flags)
+	if err := m.withProperties(b); err != nil {
+		return fail("MQPUT", object, reasonOf(err), err)
+	}
+	c.core.Req++
+	return nil
+}
+
+// putReply reads the reply to the oldest unanswered MQPUT, which put m.
+func (c *Conn) putReply(ctx context.Context, object string, m *Message) error {
+	const op = "MQPUT"
 	s, err := c.core.Answer(ctx)
 	if err != nil {
 		return c.core.Abandon(ctx, op, object, err)
