@@ -10,7 +10,7 @@ import (
 
 // putNow serves MQPUT in the reader, and the puts without answer that follow one and can be gathered or repeated.
 func (c *conv) putNow(m call) (served bool, err error) {
-	next, size, follows := c.following()
+	next, size, follows := c.following(wire.MQPUT)
 	if !follows {
 		_, served, err = c.putOne(m, c.blocks)
 		return served, err
@@ -25,7 +25,7 @@ func (c *conv) putNow(m call) (served bool, err error) {
 			c.sendGathered(hobj)
 			return true, c.queue(m)
 		}
-		next, size, follows = c.following()
+		next, size, follows = c.following(wire.MQPUT)
 	}
 	c.sendGathered(hobj)
 	return served, err
@@ -114,11 +114,11 @@ func (c *conv) putOne(m call, block bool) (hobj int32, served bool, err error) {
 	return a.Hobj, true, err
 }
 
-// following is the next message in the read buffer, and its size there, if it is a whole MQPUT of a conversation that goes on.
-func (c *conv) following() (m call, size int, ok bool) {
+// following is the next message in the read buffer, and its size there, if it is a whole call of type t of a conversation that goes on.
+func (c *conv) following(t wire.Type) (m call, size int, ok bool) {
 	k := c.k
 	h, body, size, whole, err := wire.CutSegment(k.in.bytes(), k.link.Load().transmission)
-	ok = whole && err == nil && h.Type == wire.MQPUT && h.Conv == c.id && h.Flags&wire.FlagWhole == wire.FlagWhole && c.ctx.Err() == nil
+	ok = whole && err == nil && h.Type == t && h.Conv == c.id && h.Flags&wire.FlagWhole == wire.FlagWhole && c.ctx.Err() == nil
 	return call{h: h, body: body, lent: true}, size, ok
 }
 

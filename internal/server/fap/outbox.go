@@ -99,6 +99,13 @@ func (o *outbox) failure() error {
 	return o.err
 }
 
+// unwritten returns the number of bytes that wait for a flush.
+func (o *outbox) unwritten() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.buf)
+}
+
 // flush writes what there is, as far as that goes without waiting.
 func (o *outbox) flush() {
 	invariants.Blocking("a write to a socket") // it does not wait, but it is one
