@@ -24,6 +24,9 @@ const (
 
 // Batch lets many moves or removals share one sync. Each message keeps its own unit of work, so a failure backs out only that one.
 type Batch struct {
+	// Committed, if it is not nil, is called at the end of each Commit, even of one that had no units.
+	Committed func()
+
 	conn *Conn
 
 	units        []*Detached
@@ -96,6 +99,9 @@ func (b *Batch) Step() error {
 
 // Commit commits the units that were kept, atomically.
 func (b *Batch) Commit() error {
+	if b.Committed != nil {
+		defer b.Committed()
+	}
 	units, after := b.units, b.after
 	b.units, b.after, b.steps, b.bytes = nil, nil, 0, 0
 	if len(units) == 0 {

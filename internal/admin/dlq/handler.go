@@ -44,7 +44,8 @@ type deadHandler struct {
 	qmgr   string
 	base   string // the local queue that queue resolves to
 	in     qmgr.Handle
-	report func(Outcome, string)
+	report Reporter
+	q      *qmgr.Queue
 	state  map[mqi.Token]*deadState
 
 	passes   int
@@ -73,7 +74,7 @@ type deadMessage struct {
 var removeUnderCursor = mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT, Limit: 1}
 
 // runOn handles one queue.
-func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table, report func(Outcome, string)) error {
+func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table, report Reporter) error {
 	if t.InputQM != "" && t.InputQM != m.Name() {
 		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
 	}
@@ -89,8 +90,13 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 	if err != nil {
 		return err
 	}
+	base := m.Lookup(qmgr.ClassQueue, od.ResolvedQName)
+	if base == nil || base.Queue == nil {
+		return mqi.E("MQOPEN", queue, mqi.MQRC_Q_DELETED)
+	}
 	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, report: report,
-		state: map[mqi.Token]*deadState{}, departed: newHistory(), batch: c.NewBatch()}
+		q: base.Queue, state: map[mqi.Token]*deadState{}, departed: newHistory(), batch: c.NewBatch()}
+	h.batch.Committed = report.Flush
 	for {
 		if err := cmp.Or(h.pass(ctx), h.batch.Commit()); err != nil {
 			return err
@@ -105,28 +111,26 @@ func runOn(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string,
 // say reports in order, and only what is committed.
 func (h *deadHandler) say(outcome Outcome, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	h.batch.Then(func() { h.report(outcome, text) })
+	h.batch.Then(func() { h.report.Line(outcome, text) })
 }
 
 // noteArrivals lists the queue before a pass changes it, so that a second, identical message is not taken for the return of the first.
-func (h *deadHandler) noteArrivals(ctx context.Context) error {
-	for option := int32(mqi.MQGMO_BROWSE_FIRST); ; option = mqi.MQGMO_BROWSE_NEXT {
-		m, err := mover.Get(ctx, h.c, h.in, mover.Request{Options: option | mqi.MQGMO_FAIL_IF_QUIESCING, Limit: 1})
-		switch {
-		case mover.Reason(err) == mqi.MQRC_NO_MSG_AVAILABLE || ctx.Err() != nil:
-			return nil
-		case err != nil:
-			return err
-		case h.state[m.Token] == nil:
+func (h *deadHandler) noteArrivals() error {
+	if err := h.q.Sync(); err != nil {
+		return err
+	}
+	for m := range h.q.Messages() {
+		if m.Available && h.state[m.Token] == nil {
 			h.state[m.Token] = &deadState{arrival: h.passes}
 		}
 	}
+	return nil
 }
 
 // pass looks at every message once.
 func (h *deadHandler) pass(ctx context.Context) error {
 	h.passes++
-	if err := h.noteArrivals(ctx); err != nil {
+	if err := h.noteArrivals(); err != nil {
 		return err
 	}
 	for _, st := range h.state {

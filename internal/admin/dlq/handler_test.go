@@ -73,7 +73,8 @@ func runHandler(ctx context.Context, m *qmgr.Manager, rules string, say func(str
 	if err != nil {
 		return err
 	}
-	return dlq.Run(ctx, m, auth.Identity{User: "op", Admin: true}, "", table, func(_ dlq.Outcome, text string) { say(text) })
+	return dlq.Run(ctx, m, auth.Identity{User: "op", Admin: true}, "", table,
+		dlq.Reporter{Line: func(_ dlq.Outcome, text string) { say(text) }})
 }
 
 func wantRC(t testing.TB, err error, want mqi.RC) {

@@ -1,6 +1,8 @@
 package messaging
 
 import (
+	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -113,12 +115,13 @@ func readRules(in io.Reader, password bool) (string, error) {
 
 // dlqhandler sends the rule table and prints what is done with each message. A terminal also gets the totals.
 func dlqhandler(e *cli.Env, cl *api.Client, queue string) error {
-	counts := map[dlq.Outcome]int{}
+	counts, out := map[dlq.Outcome]int{}, bufio.NewWriterSize(e.Stdout, 32<<10)
 	err := cl.HandleDeadLetters(e.Ctx, queue, e.Stdin, func(action api.DeadLetterAction) error {
 		counts[dlq.Outcome(action.Outcome)]++
-		_, err := fmt.Fprintln(e.Stdout, action.Text)
+		_, err := fmt.Fprintln(out, action.Text)
 		return err
-	})
+	}, out.Flush)
+	err = cmp.Or(err, out.Flush())
 	decided := counts[dlq.Retried] + counts[dlq.Forwarded] + counts[dlq.Discarded] + counts[dlq.Left]
 	if decided > 0 || err == nil {
 		e.Hint("%s: %d retried, %d forwarded, %d discarded, %d left on the queue.", cli.Counted(decided, "message"),

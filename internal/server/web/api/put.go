@@ -85,12 +85,14 @@ type DeadLetterAction struct {
 	Outcome string `json:"outcome,omitempty"` // a dlq.Outcome
 }
 
-// HandleDeadLetters runs the dead-letter handler, and reports what it does with each message.
-func (c *Client) HandleDeadLetters(ctx context.Context, queue string, rules io.Reader, report func(DeadLetterAction) error) error {
+// HandleDeadLetters runs the dead-letter handler, and reports what it does with each message. It calls idle before it waits for more.
+func (c *Client) HandleDeadLetters(ctx context.Context, queue string, rules io.Reader, report func(DeadLetterAction) error,
+	idle func() error) error {
 	lines, err := c.openLines(ctx, post(DeadLettersPath, url.Values{"queue": {queue}}, rules))
 	if err != nil {
 		return err
 	}
+	lines.Idle = idle
 	return lines.Each(func(line []byte) error {
 		var action DeadLetterAction
 		if err := json.Unmarshal(line, &action); err != nil {

@@ -34,11 +34,12 @@ func (s *Service) postDeadLetters(w http.ResponseWriter, r *http.Request) error 
 	}
 	n := 0
 	err = dlq.Run(r.Context(), s.opt.Manager, exchange.IdentityOf(r), r.URL.Query().Get("queue"), table,
-		func(outcome dlq.Outcome, text string) {
-			n++
-			if out.Encode(api.DeadLetterAction{Text: text, Outcome: string(outcome)}) == nil {
-				_ = out.Flush() // a reader that is gone ends the request's context
-			}
+		dlq.Reporter{
+			Line: func(outcome dlq.Outcome, text string) {
+				n++
+				_ = out.Encode(api.DeadLetterAction{Text: text, Outcome: string(outcome)}) // a reader that is gone ends the request's context
+			},
+			Flush: func() { _ = out.Flush() },
 		})
 	return out.End(n, err)
 }
