@@ -66,7 +66,7 @@ func (d *descriptor) message() (*mq.Message, error) {
 // field is one attribute line, bound to a descriptor. format is nil for codes that are only read.
 type field struct {
 	code   string
-	format func() string
+	format func(line []byte) []byte
 	parse  func(string) error
 }
 
@@ -85,7 +85,7 @@ func (d *descriptor) fields() []field {
 }
 
 func number(code string, value *int32) field {
-	return field{code, func() string { return strconv.Itoa(int(*value)) }, func(s string) error {
+	return field{code, func(line []byte) []byte { return strconv.AppendInt(line, int64(*value), 10) }, func(s string) error {
 		n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 32)
 		if err != nil {
 			return fmt.Errorf("%.40q is not a 32-bit number", s)
@@ -102,8 +102,8 @@ func text(code string, value *string, width int) field {
 		}
 		return r
 	}
-	return field{code, func() string { return pad(strings.Map(mask, *value), width) }, func(s string) error {
-		*value = strings.TrimRightFunc(strings.TrimRight(s, " \x00"), unicode.IsSpace)
+	return field{code, func(line []byte) []byte { return append(line, pad(strings.Map(mask, *value), width)...) }, func(s string) error {
+		*value = strings.TrimRightFunc(trimPadding(s), unicode.IsSpace)
 		if utf8.RuneCountInString(*value) > width {
 			return fmt.Errorf("the value is longer than %d characters", width)
 		}
@@ -113,24 +113,40 @@ func text(code string, value *string, width int) field {
 
 func pad(s string, width int) string { return s + strings.Repeat(" ", max(0, width-len(s))) }
 
+func trimPadding[T string | []byte](s T) T {
+	for len(s) > 0 && (s[len(s)-1] == ' ' || s[len(s)-1] == 0) {
+		s = s[:len(s)-1]
+	}
+	return s
+}
+
+// appendHex writes upper-case digits.
+func appendHex(line, data []byte) []byte {
+	const digits = "0123456789ABCDEF"
+	for _, b := range data {
+		line = append(line, digits[b>>4], digits[b&15])
+	}
+	return line
+}
+
 func binary(code string, value []byte) field {
-	return field{code, func() string { return fmt.Sprintf("%X", value) }, func(s string) error { return decodeHex(value, s) }}
+	return field{code, func(line []byte) []byte { return appendHex(line, value) }, func(s string) error { return decodeHex(value, s) }}
 }
 
 func hexText(code string, value *string, width int) field {
-	return field{code, func() string { return fmt.Sprintf("%X", pad(*value, width)[:width]) }, func(s string) error {
-		raw := make([]byte, width)
+	raw := make([]byte, width)
+	return field{code, func(line []byte) []byte { return appendHex(line, []byte(pad(*value, width)[:width])) }, func(s string) error {
+		clear(raw)
 		err := decodeHex(raw, s)
-		*value = strings.TrimRight(string(raw), " \x00")
+		*value = string(trimPadding(raw))
 		return err
 	}}
 }
 
 func decodeHex(dst []byte, digits string) error {
-	raw, err := hex.DecodeString(strings.TrimSpace(digits))
+	raw, err := hex.AppendDecode(dst[:0:len(dst)], []byte(strings.TrimSpace(digits)))
 	if err != nil || len(raw) > len(dst) {
 		return fmt.Errorf("expected up to %d pairs of hexadecimal digits", len(dst))
 	}
-	copy(dst, raw)
 	return nil
 }

@@ -2,6 +2,7 @@ package qload
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/hex"
 	"errors"
@@ -20,6 +21,7 @@ import (
 const (
 	maxMessage = 100 << 20
 	maxLine    = 16 << 20
+	blockSize  = 32 << 10
 )
 
 var (
@@ -30,7 +32,10 @@ var (
 
 // Reader reads the messages of a file.
 type Reader struct {
-	lines  *bufio.Scanner
+	blocks *bufio.Scanner // of whole lines
+	block  string         // the lines that follow the current one
+	sound  bool           // none of them needs a check of its own
+
 	number int
 	kind   string // first word of the current line; "" at the end
 	value  string // the rest of it
@@ -49,37 +54,66 @@ var unjudged = regexp.MustCompile(`^\s*\*.*|^\s*X\s[^<]*<.*`)
 
 // NewReader accepts the encodings and line ends that package textfile does.
 func NewReader(in io.Reader) *Reader {
-	r := &Reader{lines: bufio.NewScanner(textfile.NewReader(in))}
-	r.lines.Buffer(nil, maxLine)
-	r.lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
-		n, line, err := bufio.ScanLines(data, atEOF)
-		r.unended = n > 0 && data[n-1] != '\n'
-		return n, line, err
-	})
+	r := &Reader{blocks: bufio.NewScanner(textfile.NewReader(in))}
+	r.blocks.Buffer(make([]byte, blockSize), maxLine)
+	r.blocks.Split(scanWholeLines)
 	r.fields = r.current.fields()
 	r.advance()
 	return r
 }
 
+// scanWholeLines is a bufio.SplitFunc for all complete lines that have been read. A dump has millions of short ones.
+func scanWholeLines(data []byte, atEOF bool) (int, []byte, error) {
+	switch {
+	case bytes.IndexByte(data, '\n') >= 0:
+		data = data[:bytes.LastIndexByte(data, '\n')+1]
+	case !atEOF || len(data) == 0:
+		return 0, nil, nil
+	}
+	return len(data), data, nil
+}
+
+func (r *Reader) nextLine() (line string, ok bool) {
+	if r.block == "" {
+		if !r.blocks.Scan() {
+			return "", false
+		}
+		r.block = r.blocks.Text()
+		r.sound = textfile.CheckLine(r.block, nil) == nil
+	}
+	line, r.block, ok = strings.Cut(r.block, "\n")
+	r.number, r.unended = r.number+1, !ok
+	return strings.TrimSuffix(line, "\r"), true
+}
+
 func (r *Reader) advance() {
-	for r.lines.Scan() {
-		r.number++
-		r.malformed = textfile.CheckLine(strings.TrimRight(r.lines.Text(), "\x00 "), unjudged) // IBM's tool may pad a field with zeros
+	for line, ok := r.nextLine(); ok; line, ok = r.nextLine() {
+		if !r.sound {
+			r.malformed = textfile.CheckLine(strings.TrimRight(line, "\x00 "), unjudged) // IBM's tool may pad a field with zeros
+		}
 		if r.malformed != nil {
 			break
 		}
-		r.generated = r.generated || toolHeader.Match(r.lines.Bytes())
-		if r.kind, r.value = cutWord(r.lines.Text()); r.kind != "" && r.kind[0] != '*' {
+		r.kind, r.value = cutWord(line)
+		if r.kind != "" && r.kind[0] != '*' {
 			return
 		}
+		r.generated = r.generated || r.kind != "" && toolHeader.MatchString(line)
 	}
 	r.kind = ""
 }
 
 // cutWord returns the first word, and what follows the one space after it.
 func cutWord(s string) (word, rest string) {
+	end := 0
+	for end < len(s) && s[end] > ' ' && s[end] < utf8.RuneSelf {
+		end++
+	}
+	if end > 0 && end < len(s) && s[end] == ' ' { // nearly always
+		return s[:end], s[end+1:]
+	}
 	s = strings.TrimLeftFunc(s, textfile.IsSpace)
-	end := strings.IndexFunc(s, textfile.IsSpace)
+	end = strings.IndexFunc(s, textfile.IsSpace)
 	if end < 0 {
 		return s, ""
 	}
@@ -90,7 +124,7 @@ func cutWord(s string) (word, rest string) {
 // Next returns the next message, or io.EOF after the last.
 func (r *Reader) Next() (*mq.Message, error) {
 	m, err := r.readMessage()
-	switch failure := r.lines.Err(); {
+	switch failure := r.blocks.Err(); {
 	case errors.Is(failure, bufio.ErrTooLong):
 		return nil, fmt.Errorf("line %d is longer than %d bytes", r.number+1, maxLine)
 	case failure != nil:
@@ -135,9 +169,11 @@ func (r *Reader) readDescriptor() (*mq.Message, error) {
 		r.advance()
 	}
 	r.current = describe(&mq.Message{Type: mq.Datagram, Priority: mq.PriorityAsQueue, Encoding: mqi.MQENC_NATIVE, Seq: 1, OriginalLength: -1})
-	for seen := make([]bool, len(r.fields)); r.kind == "A"; r.advance() {
+	for seen, i := make([]bool, len(r.fields)), 0; r.kind == "A"; r.advance() {
 		code, value := cutWord(r.value)
-		i := slices.IndexFunc(r.fields, func(f field) bool { return f.code == code })
+		if i == len(r.fields) || r.fields[i].code != code { // they are usually in order
+			i = slices.IndexFunc(r.fields, func(f field) bool { return f.code == code })
+		}
 		if i < 0 || seen[i] {
 			return nil, fmt.Errorf("unknown or repeated attribute %.20q", code)
 		}
@@ -145,20 +181,29 @@ func (r *Reader) readDescriptor() (*mq.Message, error) {
 		if err := r.fields[i].parse(value); err != nil {
 			return nil, fmt.Errorf("attribute %s: %w", code, err)
 		}
+		i++
 	}
 	return r.current.message()
 }
 
-func (r *Reader) readData(m *mq.Message) (err error) {
+func (r *Reader) readData(m *mq.Message) error {
 	if r.generated && r.unended && (r.kind != "S" || r.value == "") { // unquote notices a string that was cut
 		return errors.New("the file ends within this line, so it is truncated; if it is complete, add a line end")
+	}
+	if n := len(m.Body); n > 0 && cap(m.Body)-n < len(r.value) { // doubling copies a long message less often than append would
+		m.Body = slices.Grow(m.Body, min(n, maxMessage-n)+len(r.value))
 	}
 	switch r.kind {
 	case "X":
 		digits, _, _ := strings.Cut(r.value, "<") // the character column of -da
-		if m.Body, err = hex.AppendDecode(m.Body, []byte(strings.Join(strings.Fields(digits), ""))); err != nil {
+		body, err := hex.AppendDecode(m.Body, []byte(digits))
+		if err != nil { // there may be spaces
+			body, err = hex.AppendDecode(m.Body, []byte(strings.Join(strings.Fields(digits), "")))
+		}
+		if err != nil {
 			return errors.New("expected pairs of hexadecimal digits")
 		}
+		m.Body = body
 	case "S":
 		s, err := unquote(strings.TrimFunc(r.value, textfile.IsSpace))
 		return cmp.Or(err, appendText(m, s))
@@ -173,6 +218,9 @@ func (r *Reader) readData(m *mq.Message) (err error) {
 func unquote(s string) (string, error) {
 	if first, _ := utf8.DecodeRuneInString(s); first != '"' {
 		return s, textfile.CheckQuotes(string(first))
+	}
+	if text, ok := strings.CutSuffix(s[1:], `"`); ok && !strings.ContainsAny(text, `"~`) {
+		return text, nil
 	}
 	match := quotedString.FindStringSubmatch(s)
 	if match == nil {

@@ -1,21 +1,24 @@
 package qload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/putbatch"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// maxBatchBytes ends a unit of work early, because the queue manager holds it in memory.
-const maxBatchBytes = 16 << 20
-
-// maxFetched is the most messages that are got at once.
-const maxFetched = 64
+// The most messages that are removed at once, and the most that are browsed or put at once.
+const (
+	maxRemoved = 64
+	maxFetched = 256
+)
 
 // Count is a number of messages and their size.
 type Count struct{ Messages, Bytes int64 }
@@ -54,12 +57,21 @@ type Transfer struct {
 	// if Batch is negative.
 	Commit func() error
 	Batch  int
+	// Backout backs out the connection of ToQueues. With OneConnection, that is also the one of FromQueue.
+	Backout       func() error
+	OneConnection bool
 
-	// Read counts the messages examined and Written those committed. Done is the input position of the last commit.
+	// Read counts the messages examined and Written those committed.
 	Read, Written Count
-	Done          int64
 
-	pending Count
+	pending   Count // selected since the last commit
+	committed Count // Read at that commit
+
+	putters   []putbatch.Putter // one for each of ToQueues
+	held      []mq.Message      // selected, and not yet recorded
+	readAt    []Count           // Read as it was at each of them
+	heldBytes int
+	put       int // how many of them have been put
 
 	fetched  []mq.Message // got in this unit of work, and still to be transferred
 	fetchErr error        // which follows them
@@ -67,36 +79,55 @@ type Transfer struct {
 
 // Run transfers until the input ends. After an error the caller backs out the open unit of work.
 func (t *Transfer) Run(ctx context.Context) error {
-	for position := 1; t.Filter.last == 0 || position <= t.Filter.last; position++ {
+	for _, queue := range t.ToQueues {
+		t.putters = append(t.putters, putbatch.Putter{Send: func(ctx context.Context, messages []mq.Message) []error {
+			return queue.PutBatch(ctx, slices.Clone(messages), mq.PutOptions{Flags: t.PutFlags}) // it changes the descriptors
+		}})
+	}
+	for {
+		if err := t.run(ctx); err != errRewound {
+			return err
+		}
+	}
+}
+
+// errRewound says that the unit of work was backed out, and that its messages must be got again.
+var errRewound = errors.New("the unit of work was backed out")
+
+func (t *Transfer) run(ctx context.Context) error {
+	for t.Filter.last == 0 || t.Read.Messages < int64(t.Filter.last) {
 		m, err := t.next(ctx)
 		if err == io.EOF {
 			break
 		}
+		if err == nil {
+			err = t.hold(ctx, m)
+		}
 		if err != nil {
+			return cmp.Or(t.write(ctx), err) // an earlier message may fail first
+		}
+		if err := t.advance(ctx); err != nil {
 			return err
 		}
-		if t.Read.add(m); !t.Filter.selects(position, m) {
-			continue
-		}
-		if err := t.transfer(ctx, m); err != nil {
-			return fmt.Errorf("message %d: %w", position, err)
-		}
 	}
-	return t.commit()
+	return t.commit(ctx)
 }
+
+// usesCursor reports whether each message is browsed, and then removed if the filter selects it.
+func (t *Transfer) usesCursor() bool { return t.Remove && t.Filter.skipsAny() }
 
 func (t *Transfer) next(ctx context.Context) (*mq.Message, error) {
 	if t.FromFile != nil {
 		return t.FromFile.Next()
 	}
-	options := mq.GetOptions{Flags: mqi.MQGMO_PROPERTIES_FORCE_MQRFH2, Syncpoint: t.Remove && !t.Filter.skipsAny()}
+	options := mq.GetOptions{Flags: mqi.MQGMO_PROPERTIES_FORCE_MQRFH2, Syncpoint: t.Remove && !t.usesCursor()}
 	if !options.Syncpoint {
 		options.Flags |= mqi.MQGMO_BROWSE_NEXT
 	}
 	m, err := t.get(ctx, options)
 	if errors.Is(err, mq.NoMsgAvailable) && t.Wait > 0 {
 		if t.Batch >= 0 {
-			if err := t.commit(); err != nil {
+			if err := t.commit(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -109,13 +140,16 @@ func (t *Transfer) next(ctx context.Context) (*mq.Message, error) {
 	return m, err
 }
 
-// get removes messages in batches, which never reach beyond the next commit or the last wanted message.
+// get removes or browses messages in batches, which never reach beyond the next commit or the last wanted message.
 func (t *Transfer) get(ctx context.Context, options mq.GetOptions) (*mq.Message, error) {
-	if !options.Syncpoint {
+	if t.usesCursor() {
 		return t.FromQueue.Get(ctx, options)
 	}
 	if len(t.fetched) == 0 && t.fetchErr == nil {
 		wanted := int64(maxFetched)
+		if t.Remove {
+			wanted = maxRemoved
+		}
 		if t.Batch >= 0 {
 			wanted = min(wanted, max(int64(t.Batch)-t.pending.Messages, 1))
 		}
@@ -136,53 +170,123 @@ func (t *Transfer) get(ctx context.Context, options mq.GetOptions) (*mq.Message,
 	return m, nil
 }
 
-func (t *Transfer) transfer(ctx context.Context, m *mq.Message) error {
-	if t.Remove && t.Filter.skipsAny() {
+func atMessage(read Count, err error) error { return fmt.Errorf("message %d: %w", read.Messages, err) }
+
+// hold counts a message, and keeps it for the output if the filter selects it.
+func (t *Transfer) hold(ctx context.Context, m *mq.Message) error {
+	t.Read.add(m)
+	if !t.Filter.selects(int(t.Read.Messages), m) {
+		return nil
+	}
+	if t.usesCursor() {
 		_, err := t.FromQueue.Get(ctx, mq.GetOptions{Syncpoint: true, UnderCursor: true})
 		if errors.Is(err, mq.Reason(mqi.MQRC_NO_MSG_UNDER_CURSOR)) {
 			return nil // another application got it
 		}
 		if err != nil {
-			return err
+			return atMessage(t.Read, err)
 		}
 	}
 	if t.StripHeaders {
 		if err := stripHeaders(m); err != nil {
-			return err
+			return atMessage(t.Read, err)
 		}
 	}
-	if err := t.write(ctx, m); err != nil {
+	t.held, t.readAt, t.heldBytes = append(t.held, *m), append(t.readAt, t.Read), t.heldBytes+len(m.Body)
+	t.pending.add(m)
+	return nil
+}
+
+// advance puts, writes or commits the messages that are held, if it is time to.
+func (t *Transfer) advance(ctx context.Context) error {
+	unitIsFull := t.Batch >= 0 && (t.pending.Messages >= int64(max(t.Batch, 1)) || t.pending.Bytes >= putbatch.MaxBytes)
+	switch {
+	case t.Remove && len(t.fetched) > 0: // a commit would remove those too
+		return nil
+	case unitIsFull:
+		return t.commit(ctx)
+	case len(t.ToQueues) == 0, t.usesCursor():
+		return t.write(ctx)
+	case !t.Remove && len(t.held)-t.put < maxFetched && t.heldBytes < putbatch.MaxBytes:
+		return nil
+	case t.Batch < 0: // the unit of work has no bound, so it is not held
+		return t.write(ctx)
+	}
+	return t.putHeld(ctx)
+}
+
+// write puts the messages that are held, and then passes them to the file and the summary.
+func (t *Transfer) write(ctx context.Context) error {
+	if err := t.putHeld(ctx); err != nil {
 		return err
 	}
-	if t.Summary != nil {
-		t.Summary.add(m)
+	return t.record(len(t.held))
+}
+
+// putHeld puts the messages that have not been put. They stay held, so that their unit of work can be repeated.
+func (t *Transfer) putHeld(ctx context.Context) error {
+	for i := range t.putters {
+		n, err := t.putters[i].Put(ctx, t.held[t.put:])
+		if errors.As(err, new(putbatch.Gap)) && putbatch.Full(err) && t.Batch >= 0 { // a consumer is making room
+			return t.repeat(ctx)
+		}
+		if err != nil {
+			t.Read = t.readAt[t.put+n]
+			return errors.Join(atMessage(t.Read, err), t.record(t.put+n))
+		}
 	}
-	t.pending.add(m)
-	if t.Batch >= 0 && len(t.fetched) == 0 && (t.pending.Messages >= int64(t.Batch) || t.pending.Bytes >= maxBatchBytes) {
-		return t.commit()
+	t.put = len(t.held)
+	return nil
+}
+
+// repeat backs out the puts since the last commit, and starts them again.
+func (t *Transfer) repeat(ctx context.Context) error {
+	if err := t.Backout(); err != nil {
+		t.release()
+		return err
+	}
+	if t.Remove && t.OneConnection {
+		t.release()
+		t.Read, t.pending, t.fetched, t.fetchErr = t.committed, Count{}, nil, nil
+		return errRewound
+	}
+	t.put = 0
+	return t.putHeld(ctx)
+}
+
+// record passes the first n messages that are held to the file and the summary, and releases all.
+func (t *Transfer) record(n int) error {
+	defer t.release()
+	for i := range n {
+		if t.ToFile != nil {
+			if err := t.ToFile.Write(&t.held[i]); err != nil {
+				t.Read = t.readAt[i]
+				return atMessage(t.Read, err)
+			}
+		}
+		if t.Summary != nil {
+			t.Summary.add(&t.held[i])
+		}
 	}
 	return nil
 }
 
-func (t *Transfer) write(ctx context.Context, m *mq.Message) error {
-	for _, queue := range t.ToQueues {
-		duplicate := *m // Put changes the descriptor
-		err := queue.Put(ctx, &duplicate, mq.PutOptions{Syncpoint: true, Flags: t.PutFlags})
-		if e, ok := errors.AsType[*mq.Error](err); err != nil && (!ok || e.Code != mq.Warning) {
-			return err
-		}
-	}
-	if t.ToFile == nil {
-		return nil
-	}
-	return t.ToFile.Write(m)
+func (t *Transfer) release() {
+	clear(t.held)
+	t.held, t.readAt, t.heldBytes, t.put = t.held[:0], t.readAt[:0], 0, 0
 }
 
-func (t *Transfer) commit() error {
+func (t *Transfer) commit(ctx context.Context) error {
+	if err := t.write(ctx); err != nil {
+		return err
+	}
 	if err := t.Commit(); err != nil {
 		return err
 	}
 	t.Written = Count{t.Written.Messages + t.pending.Messages, t.Written.Bytes + t.pending.Bytes}
-	t.Done, t.pending = t.Read.Messages, Count{}
+	t.committed, t.pending = t.Read, Count{}
 	return nil
 }
+
+// Done returns the input position of the last commit.
+func (t *Transfer) Done() int64 { return t.committed.Messages }

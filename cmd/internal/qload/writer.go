@@ -69,11 +69,14 @@ func (w *Writer) writeDescriptor(m *mq.Message) {
 		return
 	}
 	w.current = describe(m)
+	lines := w.out.AvailableBuffer()
 	for _, f := range w.fields {
 		if f.format != nil {
-			fmt.Fprintf(w.out, "A %s %s\n", f.code, f.format())
+			lines = append(append(append(lines, "A "...), f.code...), ' ')
+			lines = append(f.format(lines), '\n')
 		}
 	}
+	_, _ = w.out.Write(lines)
 }
 
 func (w *Writer) writeLine(data []byte) (rest []byte) {
@@ -90,7 +93,7 @@ func (w *Writer) writeLine(data []byte) (rest []byte) {
 	if w.style.Column {
 		fmt.Fprintf(w.out, "X %-*X <%s>\n", 2*width, line, masked(line))
 	} else {
-		fmt.Fprintf(w.out, "X %X\n", line)
+		_, _ = w.out.Write(append(appendHex(append(w.out.AvailableBuffer(), "X "...), line), '\n'))
 	}
 	return data[len(line):]
 }

@@ -329,7 +329,8 @@ func (d *messageDump) commit() (err error) {
 
 func (d *messageDump) copyMessages() error {
 	t := &d.transfer
-	t.Commit = d.commit
+	t.Commit, t.OneConnection = d.commit, len(d.conns) == 1
+	t.Backout = func() error { return d.conns[len(d.conns)-1].Backout(d.Ctx) }
 	err := t.Run(d.Ctx)
 	if !d.Has("-q") || err != nil {
 		read, written := min(len(d.inputFile), 1), min(len(d.outputFile), 1)
@@ -352,8 +353,8 @@ func (d *messageDump) copyMessages() error {
 	switch {
 	case errors.Is(err, mq.Reason(mqi.MQRC_SYNCPOINT_LIMIT_REACHED)):
 		return fmt.Errorf("%w; commit more often with -t", err)
-	case err != nil && t.Done > 0 && !t.Remove:
-		return fmt.Errorf("%w; continue with -r %d.. once that is fixed", err, t.Done+1)
+	case err != nil && t.Done() > 0 && !t.Remove:
+		return fmt.Errorf("%w; continue with -r %d.. once that is fixed", err, t.Done()+1)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 )
 
 // maxLine bounds a line of standard input: the largest message there is.
@@ -26,7 +27,7 @@ func readMessages(input io.Reader, f messageFlags, send func(body []byte) error,
 		}
 		return errors.Join(send(body), flush())
 	}
-	in := bufio.NewReaderSize(input, 64<<10)
+	in := bufio.NewReaderSize(flushingReader{input, flush}, 64<<10)
 	for n := 0; f.count == 0 || n < f.count; n++ {
 		if in.Buffered() == 0 {
 			if err := flush(); err != nil {
@@ -45,6 +46,28 @@ func readMessages(input io.Reader, f messageFlags, send func(body []byte) error,
 		}
 	}
 	return flush()
+}
+
+// stalledInput is how long the rest of a line may take before the lines before it are flushed.
+const stalledInput = 10 * time.Millisecond
+
+// flushingReader calls flush during a read that has to wait. A program that buffers its output usually pauses within a line.
+type flushingReader struct {
+	in    io.Reader
+	flush func() error
+}
+
+func (r flushingReader) Read(p []byte) (int, error) {
+	flushed := make(chan error, 1)
+	timer := time.AfterFunc(stalledInput, func() { flushed <- r.flush() })
+	n, err := r.in.Read(p)
+	if timer.Stop() {
+		return n, err
+	}
+	if err := <-flushed; err != nil {
+		return 0, err
+	}
+	return n, err
 }
 
 // readLine reads a line without its end; a last line may lack it. io.EOF comes alone.

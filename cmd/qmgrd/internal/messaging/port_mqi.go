@@ -76,12 +76,9 @@ func (p *mqiPort) Request(r api.Request, body []byte, to api.Receiver) (replies 
 	}
 	t := &mqiTaker{conn: p.conn, to: to, count: 1,
 		options: mq.GetOptions{Wait: time.Duration(r.WaitMillis) * time.Millisecond, Syncpoint: true, Properties: r.ReplyProperties}}
-	err = p.requests.one(body)
-	if err == nil && !created {
-		t.options.CorrelID = p.requests.pending[0]
-	}
-	if err == nil {
-		err = p.requests.commit()
+	err = cmp.Or(p.requests.hold(body), p.requests.flush())
+	if !created {
+		t.options.CorrelID = p.requests.lastID
 	}
 	if err == nil {
 		err = t.get(waiting, q)
@@ -119,20 +116,38 @@ type mqiTaker struct {
 
 func (t *mqiTaker) full() bool { return t.count > 0 && t.Received >= t.count }
 
-func (t *mqiTaker) receive(m *mq.Message) error {
-	t.Received++
-	return t.to.Receive(nil, jsonMessage(m))
+func (t *mqiTaker) receive(messages []mq.Message) error {
+	defer clear(messages) // long bodies are not kept
+	for i := range messages {
+		t.Received++
+		if err := t.to.Receive(nil, jsonMessage(&messages[i])); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
+// maxBrowsed is the most messages that are browsed at once.
+const maxBrowsed = 500
+
 func (t *mqiTaker) browse(ctx context.Context, q *mq.Queue) error {
-	for m, err := range q.Browse(ctx, t.options) {
-		if err == nil {
-			err = t.receive(m)
+	messages, o := make([]mq.Message, maxBrowsed), t.options
+	o.Flags = mqi.MQGMO_BROWSE_NEXT
+	for !t.full() {
+		if t.count > 0 {
+			messages = messages[:min(len(messages), t.count-t.Received)]
 		}
-		if err == nil {
-			_, err = t.to.Flush()
+		n, err := getSome(ctx, q, messages, o)
+		if err := t.receive(messages[:n]); err != nil {
+			return err
 		}
-		if err != nil || t.full() {
+		if _, err := t.to.Flush(); err != nil {
+			return err
+		}
+		if errors.Is(err, mq.NoMsgAvailable) && ctx.Err() == nil {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -140,10 +155,10 @@ func (t *mqiTaker) browse(ctx context.Context, q *mq.Queue) error {
 }
 
 func (t *mqiTaker) get(ctx context.Context, q *mq.Queue) error {
-	messages := make([]mq.Message, api.AckEvery)
+	messages := make([]mq.Message, maxUnit)
 	for !t.full() {
 		pending := t.Received - t.Removed
-		o, wanted := t.options, api.AckEvery-pending
+		o, wanted := t.options, maxUnit-pending
 		if t.count > 0 {
 			wanted = min(wanted, t.count-t.Received)
 		}
@@ -152,19 +167,16 @@ func (t *mqiTaker) get(ctx context.Context, q *mq.Queue) error {
 		}
 		n, err := getSome(ctx, q, messages[:wanted], o)
 		pending += n
-		for i := range n {
-			if err := t.receive(&messages[i]); err != nil {
-				return err
-			}
+		if err := t.receive(messages[:n]); err != nil {
+			return err
 		}
-		clear(messages[:n]) // long bodies are not kept
 		switch {
 		case pending > 0 && (errors.Is(err, mq.NoMsgAvailable) || errors.Is(err, mq.SyncpointLimit)):
 			err = t.commit(ctx)
 		case errors.Is(err, mq.NoMsgAvailable):
 			return nil
 		case err == nil:
-			if pending >= api.AckEvery {
+			if pending >= maxUnit {
 				err = t.commit(ctx)
 			}
 		case errors.Is(err, mq.ConnectionBroken):

@@ -4,19 +4,19 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/putbatch"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// putBatch is how many messages share a unit of work, when they are at hand together.
-const putBatch = 100
+// maxUnit is how many messages share a unit of work, when they are at hand together.
+const maxUnit = 100
 
 // tenth is the unit of --expiry.
 const tenth = 100 * time.Millisecond
@@ -27,7 +27,7 @@ func (p *mqiPort) Put(r api.PutRequest, from source, ids io.Writer) (putCount, e
 		return putCount{}, err
 	}
 	putter.ids = ids
-	err = from(putter.one, putter.commit)
+	err = from(putter.hold, putter.flush)
 	return putter.putCount, err
 }
 
@@ -36,11 +36,15 @@ type mqiPutter struct {
 	putCount
 	ctx      context.Context
 	conn     *mq.Conn
-	put      func(*mq.Message) error
+	batch    putbatch.Putter
+	unit     int // messages
 	template mq.Message
 	props    []mqi.Property
 	ids      io.Writer
-	pending  []mq.ID
+	lastID   mq.ID // of the last message that was committed
+
+	held      []mq.Message // not yet put
+	heldBytes int
 }
 
 // newPutter opens the destination.
@@ -49,17 +53,18 @@ func (p *mqiPort) newPutter(r api.PutRequest) (*mqiPutter, error) {
 	if err != nil {
 		return nil, err
 	}
-	putter := &mqiPutter{ctx: p.ctx, conn: p.conn, template: messageOf(r.Descriptor), props: props, ids: io.Discard}
-	unit := mq.PutOptions{Syncpoint: true}
+	putter := &mqiPutter{ctx: p.ctx, conn: p.conn, unit: maxUnit, template: messageOf(r.Descriptor), props: props, ids: io.Discard}
 	if r.Publish {
 		topic, err := p.conn.OpenTopic(p.ctx, r.Topic)
-		putter.put = func(m *mq.Message) error {
-			return topic.Publish(p.ctx, m, mq.PubOptions{PutOptions: unit, Retain: r.Retain})
+		putter.batch.Send = func(ctx context.Context, messages []mq.Message) []error {
+			return topic.PublishBatch(ctx, messages, mq.PubOptions{Retain: r.Retain})
 		}
 		return putter, remoteError(err)
 	}
 	q, err := p.openForOutput(r.Queue, r.QMgr)
-	putter.put = func(m *mq.Message) error { return q.Put(p.ctx, m, unit) }
+	putter.batch.Send = func(ctx context.Context, messages []mq.Message) []error {
+		return q.PutBatch(ctx, messages, mq.PutOptions{})
+	}
 	return putter, remoteError(err)
 }
 
@@ -99,7 +104,8 @@ func idOf(digits string) (id mq.ID) {
 	return id
 }
 
-func (p *mqiPutter) one(body []byte) error {
+// hold collects a message, and flushes when it has a whole unit of work.
+func (p *mqiPutter) hold(body []byte) error {
 	md := mqi.MD{Format: p.template.Format, Encoding: mqi.MQENC_NATIVE, CodedCharSetID: p.template.CCSID}
 	data, err := proptext.Join(&md, body, p.props)
 	if err != nil {
@@ -107,37 +113,50 @@ func (p *mqiPutter) one(body []byte) error {
 	}
 	m := p.template
 	m.Body, m.Format = data, md.Format
-	p.sent = p.accepted + len(p.pending) + 1
-	err = p.put(&m)
-	if errors.Is(err, mq.SyncpointLimit) && len(p.pending) > 0 { // MAXUMSGS is less than a batch
-		if err := p.commit(); err != nil {
+	p.held, p.heldBytes = append(p.held, m), p.heldBytes+len(data)
+	if len(p.held) < p.unit && p.heldBytes < putbatch.MaxBytes {
+		return nil
+	}
+	return p.flush()
+}
+
+// flush puts and commits the messages that are held, up to the first that fails. It drops the others.
+func (p *mqiPutter) flush() error {
+	rest := p.held
+	defer clear(rest)
+	p.held, p.heldBytes = rest[:0], 0
+	for len(rest) > 0 {
+		unit := rest[:min(len(rest), p.unit)]
+		n, err := p.batch.Put(p.ctx, unit)
+		p.sent = p.accepted + min(n+1, len(unit))
+		if errors.As(err, new(putbatch.Gap)) {
+			if err := p.conn.Backout(p.ctx); err != nil {
+				return remoteError(err)
+			}
+			continue
+		}
+		if errors.Is(err, mq.SyncpointLimit) && n > 0 { // MAXUMSGS is lower
+			p.unit, err = n, nil
+		}
+		if err := errors.Join(remoteError(err), p.commit(unit[:n])); err != nil {
 			return err
 		}
-		return p.one(body)
-	}
-	if err != nil {
-		return remoteError(err)
-	}
-	p.pending = append(p.pending, m.MsgID)
-	if len(p.pending) >= putBatch {
-		return p.commit()
+		rest = rest[n:]
 	}
 	return nil
 }
 
-func (p *mqiPutter) commit() error {
-	if len(p.pending) == 0 {
+func (p *mqiPutter) commit(messages []mq.Message) error {
+	if len(messages) == 0 {
 		return nil
 	}
-	ids := p.pending
-	p.pending = nil // also after a failure, so that a later commit does not count them
 	if err := p.conn.Commit(p.ctx); err != nil {
 		return remoteError(err)
 	}
-	p.accepted += len(ids)
+	p.accepted, p.lastID = p.accepted+len(messages), messages[len(messages)-1].MsgID
 	var lines []byte
-	for _, id := range ids {
-		lines = fmt.Appendf(lines, "{\"messageId\":\"%x\"}\n", id[:])
+	for i := range messages {
+		lines = append(hex.AppendEncode(append(lines, `{"messageId":"`...), messages[i].MsgID[:]), "\"}\n"...)
 	}
 	_, err := p.ids.Write(lines)
 	return err
