@@ -357,10 +357,18 @@ func (b *batchRun) failingMessage() {
 	}
 }
 
+// manyMessages keep a tool busy for a moment.
+func (b *batchRun) manyMessages() int {
+	if b.shared {
+		return 600
+	}
+	return 4000
+}
+
 // overtakenConsumer lets puts fail and succeed in turn. On a busy machine the consumer may be too slow, so the tool may fail.
 func (b *batchRun) overtakenConsumer() {
-	b.prepare(3000, 0, "ALTER QLOCAL(TO) QSGDISP MAXDEPTH(250)")
-	consumer := b.start(b.command("qmgrd get QM1 TO --wait 1 --count 3000"))
+	b.prepare(b.manyMessages(), 0, "ALTER QLOCAL(TO) QSGDISP MAXDEPTH(250)")
+	consumer := b.start(b.command(fmt.Sprint("qmgrd get QM1 TO --wait 1 --count ", b.count)))
 	got := b.begin("").wait()
 	b.consumed = numbersIn(consumer.wait().stdout)
 	b.check(got, false)
@@ -385,7 +393,7 @@ func (b *batchRun) queueDepth(name string) int {
 
 // kill repeats the run with more messages until the kill interrupts the tool.
 func (b *batchRun) kill(manager bool) {
-	for count := 4000; count < 600_000; count *= 2 {
+	for count := b.manyMessages(); count < 600_000; count *= 2 {
 		b.prepare(count, 0, "")
 		tool := b.begin(b.outputFile())
 		testnet.Eventually(b.t, "the first batch", b.hasBegun)
@@ -397,6 +405,7 @@ func (b *batchRun) kill(manager bool) {
 		got := tool.wait()
 		if manager {
 			testnet.Eventually(b.t, "a restart", func() bool { return b.run("qmgrd start QM1 --detach", "").code == 0 })
+			testnet.Eventually(b.t, "the group", func() bool { return b.run("qmgrd messages count QM1 FROM", "").code == 0 })
 		}
 		testnet.Eventually(b.t, "the end of the connection", func() bool {
 			status := b.run("runmqsc QM1", "DISPLAY QSTATUS(FROM) ALL\nDISPLAY QSTATUS(TO) ALL\n").stdout
