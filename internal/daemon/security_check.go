@@ -46,7 +46,7 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 		return nil, err
 	}
 	var in audit.Input
-	if in.Definitions, err = d.storedDefinitions(); err != nil {
+	if in.Definitions, err = d.storedDefinitions(audit.Classes); err != nil {
 		return nil, err
 	}
 	if in.QueueManager() == nil {
@@ -68,7 +68,7 @@ func IssuerWarnings(dataDir, qm string) (warnings []string) {
 }
 
 // storedDefinitions locks the directory, which may create files and must therefore be done by its owner.
-func (s *security) storedDefinitions() ([]*objdef.Def, error) {
+func (s *security) storedDefinitions(classes []objdef.Class) ([]*objdef.Def, error) {
 	if info, err := os.Stat(s.dir); err != nil {
 		return nil, err
 	} else if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != os.Geteuid() {
@@ -85,7 +85,7 @@ func (s *security) storedDefinitions() ([]*objdef.Def, error) {
 	if err != nil {
 		return nil, s.storeError(err)
 	}
-	defs, err := catalog.Read(st, s.dir, audit.Classes...)
+	defs, err := catalog.Read(st, s.dir, classes...)
 	return defs, errors.Join(err, st.Close(store.Preempt, nil))
 }
 

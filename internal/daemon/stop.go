@@ -193,6 +193,9 @@ func (d *daemon) recordEnding() {
 func (d *daemon) recordEnd(previous string) {
 	s := d.life.Send(lifecycle.Finished{Err: errors.Join(d.failure, d.releaseErr)})
 	state := qmdir.State{Status: s.Status()}
+	if s.Served || d.ha != nil && !s.StartFailed() {
+		state = state.OfThisRelease()
+	}
 	if d.messagesLost {
 		state.LossAt = d.clk.Now().UnixNano()
 	}

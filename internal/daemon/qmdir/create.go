@@ -208,7 +208,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 	if err := o.writeIni(dir); err != nil {
 		return 0, err
 	}
-	if err := WriteState(dir, State{Status: lifecycle.StatusEndedNow, PID: 0}); err != nil {
+	if err := WriteState(dir, State{Status: lifecycle.StatusEndedNow, PID: 0}.OfThisRelease()); err != nil {
 		return 0, err
 	}
 	n, err := withStore(dir, func(o qmgr.Options) (int, error) {

@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/version"
 )
 
 // Errors that the commands turn into exit codes.
@@ -67,6 +68,21 @@ type State struct {
 	// LossAt is when a stop last failed to save NPMCLASS(HIGH) messages, in Unix nanoseconds. WriteState carries it over, because
 	// the next process may start before a waiting stop has read it.
 	LossAt int64 `json:"lossAt,omitempty"`
+	// Release is the version.Number of the last program that created, restored or ran the queue manager. WriteState carries it over,
+	// so that a failed start leaves it. Releases up to 0.9.0 remove it.
+	Release int32 `json:"release,omitempty"`
+}
+
+// OfThisRelease returns the state with this program as its Release.
+func (s State) OfThisRelease() State {
+	s.Release = max(1, version.Number(version.Version)) // a build may have a version that is no release number
+	return s
+}
+
+// AwaitsUpgrade reports whether a release up to 0.9.0 was the last to run a queue manager to its end.
+func AwaitsUpgrade(dir string) bool {
+	s, err := readState(dir)
+	return err == nil && s.Release == 0
 }
 
 func readState(dir string) (State, error) {
@@ -85,7 +101,7 @@ const stateSize = 128
 // and half of it reads as a crash.
 func WriteState(dir string, s State) error {
 	previous, _ := readState(dir) // a new queue manager has none
-	s.LossAt = cmp.Or(s.LossAt, previous.LossAt)
+	s.LossAt, s.Release = cmp.Or(s.LossAt, previous.LossAt), cmp.Or(s.Release, previous.Release)
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err

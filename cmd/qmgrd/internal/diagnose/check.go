@@ -47,6 +47,11 @@ func CheckCommand(e *cli.Env) *cobra.Command {
 			}
 			warnings = append(warnings, daemon.IssuerWarnings(dir, args[0])...)
 			warnings = append(warnings, daemon.TextWarnings(dir, args[0])...)
+			upgrade, err := daemon.UpgradeWarnings(dir, args[0])
+			warnings = append(warnings, upgrade...)
+			if err != nil {
+				warnings = append(warnings, "the check for the upgrade is incomplete: "+err.Error())
+			}
 			if qmdir.NeverJoined(dir, args[0]) {
 				warnings = append(warnings, "this instance is empty, because it has not received the group's data yet")
 			}

@@ -1,0 +1,86 @@
+package upgradecheck
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+)
+
+// channels names the channels of some types that match, without the supplied defaults.
+func (c *checker) channels(match func(*objdef.Def) bool, types ...string) []string {
+	return c.namesOf(objdef.ClassChannel, func(d *objdef.Def) bool {
+		supplied := strings.HasPrefix(d.Name, "SYSTEM.DEF.") || strings.HasPrefix(d.Name, "SYSTEM.AUTO.")
+		return !supplied && config.IsOneOf(d.Get("CHLTYPE"), types...) && match(d)
+	})
+}
+
+func (c *checker) checkLogins(qmgr *objdef.Def) {
+	infos := c.byClass[objdef.ClassAuthinfo]
+	i := slices.IndexFunc(infos, func(d *objdef.Def) bool { return d.Name == qmgr.Get("CONNAUTH") })
+	if i < 0 {
+		return
+	}
+	connAuth, hasDirectory := access.ConnAuthOf(infos[i]), infos[i].Get("AUTHTYPE") == "IDPWLDAP"
+	if hasDirectory && infos[i].Get("AUTHORMD") == "OS" {
+		c.warn([]string{infos[i].Name}, "with AUTHINFO %s, a directory user named root, mqm or like the queue manager's user is now refused. "+
+			"Give another directory user that authority")
+	}
+	if !connAuth.ChecksClients() {
+		return
+	}
+	hasPasswords := hasDirectory || len(c.Users.List()) > 0
+	if hasPasswords && connAuth.Client != auth.CheckAll {
+		lacksUser := func(d *objdef.Def) bool { return objdef.Blank(d.Get("MCAUSER")) }
+		usesClientID := func(d *objdef.Def) bool { return d.Get("USECLTID") == "YES" }
+		c.warn(slices.Concat(c.channels(lacksUser, "SVRCONN"), c.channels(usesClientID, "AMQP", "MQTT")),
+			"a client that asserts a user who has a password must now give it, on these channels: %s. "+
+				"Give such clients their password, or choose their user with MCAUSER or a CHLAUTH record with USERSRC(MAP)")
+	}
+	if (hasPasswords || len(c.Config.Issuers) > 0 || c.Config.PasswordSocket != "") && !c.Config.PlainPasswords {
+		c.warn(c.channels(func(d *objdef.Def) bool { return objdef.Blank(d.Get("SSLCIPH")) }, "SVRCONN"),
+			"upgraded commands, package mq and libmqm on other machines send no password or token to these channels without TLS: %s. "+
+				"Set SSLCIPH on them, or PlainPasswords=YES in the Security stanza of qm.ini")
+	}
+}
+
+func (c *checker) checkPartners(qmgr *objdef.Def) {
+	exact, generic := map[string]bool{}, []string(nil) // the channels for which a record maps users
+	for _, d := range c.byClass[objdef.ClassChlauth] {
+		switch rule := access.RuleOf(d); {
+		case qmgr.Get("CHLAUTH") != "ENABLED" || rule.Source != "MAP" || !config.IsOneOf(rule.Type, "QMGRMAP", "ADDRESSMAP", "SSLPEERMAP"):
+		case strings.Contains(rule.Channel, "*"):
+			generic = append(generic, rule.Channel)
+		default:
+			exact[rule.Channel] = true
+		}
+	}
+	lacksUser := func(d *objdef.Def) bool {
+		mapped := exact[d.Name] || slices.ContainsFunc(generic, func(pattern string) bool { return auth.MatchStars(pattern, d.Name) })
+		return !mapped && objdef.Blank(d.Get("MCAUSER"))
+	}
+	c.warn(c.channels(lacksUser, "RCVR", "RQSTR", "CLUSRCVR"),
+		"the partners of these channels can no longer run commands that change anything, or put to an initiation queue: %s. "+
+			"If one must, choose the channel's user with MCAUSER or a CHLAUTH record")
+}
+
+func (c *checker) checkAddresses() {
+	var ambiguous []string
+	for _, d := range c.byClass[objdef.ClassChlauth] {
+		rule := access.RuleOf(d)
+		patterns := []string{rule.Address}
+		if rule.Type == "BLOCKADDR" {
+			patterns = rule.List
+		}
+		for _, pattern := range patterns {
+			if auth.AddressWarning(pattern) != "" {
+				ambiguous = append(ambiguous, pattern)
+			}
+		}
+	}
+	c.warn(ambiguous, "SET CHLAUTH now refuses these ambiguous addresses in new records: %s. The stored ones keep their meaning. "+
+		"In your scripts and exports, write them without \"::\"")
+}
