@@ -167,7 +167,13 @@ func (x *exec) displayAuthrec() *attr.Reply {
 		return !hasProfile || objdef.Blank(profile) || authProfileFits(d.Get("PROFILE"), foldProfile(d.Get("OBJTYPE"), profile), match)
 	}
 	q := command.Select(x.c, strings.Fields("PROFILE ENTITY ENTTYPE OBJTYPE"), nil)
-	r := x.rowsOf(x.records(objdef.ClassAuthrec), keep, func(_ *objdef.Def, k string) bool { return q.Wants(k) && objdef.HasWord(authrecShown, k) })
+	var profiles []string
+	// APP.* also lists APP.Q1, but APP.** only other generic profiles.
+	if prefix, lists := strings.CutSuffix(profile, "*"); !objdef.Blank(profile) && (!lists || match == "EXACT" || auth.IsGenericProfile(prefix)) {
+		profiles = slices.Compact([]string{profile, foldProfile("QMGR", profile)})
+	}
+	records := x.records(objdef.ClassAuthrec, keep, profiles...)
+	r := x.rowsOf(records, func(_ *objdef.Def, k string) bool { return q.Wants(k) && objdef.HasWord(authrecShown, k) })
 	return command.OrElse(r, command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNoAuthrec, profile))
 }
 

@@ -239,7 +239,10 @@ func (x *exec) dropExisting(keys []qmgr.Key) (found bool, refusal *attr.Reply) {
 // removeAllChlauth runs REMOVEALL: every record of the profile and type.
 func (x *exec) removeAllChlauth(profile, typ string) *attr.Reply {
 	one := objdef.ChlauthKey(profile, typ)
-	keys := append(x.m.Catalog().Keys(objdef.ClassChlauth, one+objdef.KeySep), qmgr.Key{Class: objdef.ClassChlauth, Name: one})
+	keys := slices.DeleteFunc(x.m.Catalog().Keys(objdef.ClassChlauth, profile+objdef.KeySep), func(k qmgr.Key) bool {
+		return !strings.HasPrefix(k.Name, one+objdef.KeySep)
+	})
+	keys = append(keys, qmgr.Key{Class: objdef.ClassChlauth, Name: one})
 	found, r := x.dropExisting(keys)
 	if r != nil {
 		return r
@@ -252,14 +255,14 @@ func (x *exec) removeAllChlauth(profile, typ string) *attr.Reply {
 
 // chlauthRows answers DISPLAY CHLAUTH. If the command names no attribute, a full name shows all of them, and a generic one shows
 // whom each record matches and what it does. WARN(YES) is always shown, because such a record does not block.
-func (x *exec) chlauthRows(records []*objdef.Def, keep func(*objdef.Def) bool) *attr.Reply {
+func (x *exec) chlauthRows(records []*objdef.Def) *attr.Reply {
 	q := command.Select(x.c, []string{"CHLAUTH", "TYPE"}, nil)
 	namesAttributes := slices.ContainsFunc(x.c.Params, func(p attr.Param) bool { return !p.HasValue && p.Key != "ALL" })
 	if !namesAttributes {
 		q.All = x.c.Has("ALL") || !strings.Contains(x.c.Name, "*")
 		q.Always = strings.Fields("CHLAUTH TYPE ADDRESS CLNTUSER SSLPEER SSLCERTI QMNAME USERLIST ADDRLIST USERSRC MCAUSER")
 	}
-	return x.rowsOf(records, keep, func(d *objdef.Def, key string) bool {
+	return x.rowsOf(records, func(d *objdef.Def, key string) bool {
 		restricts := key == "WARN" && d.Get(key) == "YES" || key == "CHCKCLNT" && !namesAttributes && d.Get(key) != "ASQMGR"
 		return (q.Wants(key) || restricts) && objdef.ChlauthApplies(d, key)
 	})
@@ -284,7 +287,11 @@ func (x *exec) displayChlauth() *attr.Reply {
 		}
 		return chlauthProfileFits(d.Get("CHLAUTH"), pattern, match)
 	}
-	r := x.chlauthRows(x.records(objdef.ClassChlauth), keep)
+	var profiles []string
+	if match == "EXACT" || !strings.Contains(pattern, "*") {
+		profiles = []string{pattern}
+	}
+	r := x.chlauthRows(x.records(objdef.ClassChlauth, keep, profiles...))
 	return command.OrElse(r, command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, pattern))
 }
 
@@ -327,7 +334,7 @@ func (x *exec) runcheck() *attr.Reply {
 	if err != nil {
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, err.Error())
 	}
-	reply := command.OrElse(x.chlauthRows(list, nil), &attr.Reply{})
+	reply := command.OrElse(x.chlauthRows(list), &attr.Reply{})
 	if !slices.ContainsFunc(list, func(d *objdef.Def) bool { return d.Get("WARN") != "YES" }) { // no record decides
 		user := q.User
 		if o := x.m.Lookup(objdef.ClassChannel, q.Channel); o != nil {

@@ -93,8 +93,9 @@ type recordKey struct{ objType, entityType, entity string }
 
 // profiles are the records of one entity for one object type.
 type profiles struct {
-	exact   map[string]Auth
-	generic []Record // most specific first
+	exact       map[string]Auth
+	generic     map[string][]Record // by ProfileStem; most specific first
+	stemLengths []int               // of the keys that generic has had
 }
 
 // NewRecords makes a table of records.
@@ -113,16 +114,22 @@ func (r *Records) Set(rec Record) {
 	defer r.mu.Unlock()
 	p := r.of[k]
 	if p == nil {
-		p = &profiles{exact: map[string]Auth{}}
+		p = &profiles{exact: map[string]Auth{}, generic: map[string][]Record{}}
 		r.of[k] = p
 		r.addSpelling(k)
 	}
 	if !IsGenericProfile(rec.Profile) {
 		p.exact[rec.Profile] = rec.Auths
-	} else if i, found := p.search(rec.Profile); found {
-		p.generic[i] = rec
+		return
+	}
+	stem := ProfileStem(rec.Profile)
+	if i, found := slices.BinarySearchFunc(p.generic[stem], rec, bySpecificity); found {
+		p.generic[stem][i] = rec
 	} else {
-		p.generic = slices.Insert(p.generic, i, rec)
+		p.generic[stem] = slices.Insert(p.generic[stem], i, rec)
+	}
+	if !slices.Contains(p.stemLengths, len(stem)) {
+		p.stemLengths = append(p.stemLengths, len(stem))
 	}
 }
 
@@ -136,8 +143,12 @@ func (r *Records) Delete(rec Record) {
 		return
 	}
 	delete(p.exact, rec.Profile)
-	if i, found := p.search(rec.Profile); found {
-		p.generic = slices.Delete(p.generic, i, i+1)
+	stem := ProfileStem(rec.Profile)
+	if i, found := slices.BinarySearchFunc(p.generic[stem], rec, bySpecificity); found {
+		p.generic[stem] = slices.Delete(p.generic[stem], i, i+1)
+	}
+	if len(p.generic[stem]) == 0 {
+		delete(p.generic, stem)
 	}
 	if len(p.exact) > 0 || len(p.generic) > 0 {
 		return
@@ -150,17 +161,15 @@ func (r *Records) Delete(rec Record) {
 	}
 }
 
-// search returns the position of a generic profile. Equally specific ones are in name order.
-func (p *profiles) search(profile string) (int, bool) {
-	return slices.BinarySearchFunc(p.generic, profile, func(rec Record, profile string) int {
-		switch {
-		case MoreSpecific(rec.Profile, profile):
-			return -1
-		case MoreSpecific(profile, rec.Profile):
-			return 1
-		}
-		return strings.Compare(rec.Profile, profile)
-	})
+// bySpecificity puts the most specific profile first. Equally specific ones are in name order.
+func bySpecificity(a, b Record) int {
+	switch {
+	case MoreSpecific(a.Profile, b.Profile):
+		return -1
+	case MoreSpecific(b.Profile, a.Profile):
+		return 1
+	}
+	return strings.Compare(a.Profile, b.Profile)
 }
 
 // MatchDirectory lets Has find records by DirectoryEntity. It must be called at most once, before the table is used.
@@ -240,23 +249,47 @@ func (p *profiles) grants(wanted Auth) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(p.generic, func(rec Record) bool { return rec.Auths&wanted != 0 })
+	for _, list := range p.generic {
+		if slices.ContainsFunc(list, func(rec Record) bool { return rec.Auths&wanted != 0 }) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *profiles) find(name string) (Auth, string, bool) {
 	if a, ok := p.exact[name]; ok {
 		return a, name, true
 	}
-	for i := range p.generic {
-		if MatchProfile(p.generic[i].Profile, name) {
-			return p.generic[i].Auths, p.generic[i].Profile, true
+	var best *Record
+	for _, length := range p.stemLengths {
+		if length > len(name) {
+			continue
+		}
+		list := p.generic[name[:length]]
+		i := slices.IndexFunc(list, func(rec Record) bool { return MatchProfile(rec.Profile, name) })
+		if i >= 0 && (best == nil || bySpecificity(list[i], *best) < 0) {
+			best = &list[i]
 		}
 	}
-	return 0, "", false
+	if best == nil {
+		return 0, "", false
+	}
+	return best.Auths, best.Profile, true
 }
 
+// ProfileStem returns text with which every name begins that a profile matches. It leaves out a last dot, because AB.** matches AB.
+func ProfileStem(profile string) string {
+	if i := strings.IndexAny(profile, wildcards); i >= 0 {
+		return strings.TrimSuffix(profile[:i], ".")
+	}
+	return profile
+}
+
+const wildcards = "*?%"
+
 // IsGenericProfile reports whether a profile has wildcards.
-func IsGenericProfile(p string) bool { return strings.ContainsAny(p, "*?%") }
+func IsGenericProfile(p string) bool { return strings.ContainsAny(p, wildcards) }
 
 // MatchProfile reports whether a profile fits a name: ? and % stand for one character of a qualifier, * for any within one
 // qualifier, ** for any number of qualifiers, none too.

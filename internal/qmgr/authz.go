@@ -30,6 +30,14 @@ func (h accessHost) Def(c Class, name string) *Def {
 	return nil
 }
 
+func (h accessHost) Mentioning(by Class, name string) []*Def {
+	return h.m.catalog.Mentioning(Key{Class: by, Name: name})
+}
+
+func (h accessHost) ChlauthFor(channel string) []*Def {
+	return h.m.catalog.RecordsFor(ClassChlauth, channel)
+}
+
 func (h accessHost) Defs(c Class) (defs []*Def) {
 	for _, o := range h.m.List("*", c) {
 		if d := o.Def(); d != nil {

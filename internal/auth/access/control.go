@@ -22,6 +22,10 @@ type Host interface {
 	// Def returns nil if there is no such object.
 	Def(objdef.Class, string) *objdef.Def
 	Defs(objdef.Class) []*objdef.Def
+	// Mentioning returns the definitions that objdef.ByMCAUser or objdef.ByProcess finds by a name.
+	Mentioning(by objdef.Class, name string) []*objdef.Def
+	// ChlauthFor returns at least the channel authentication records whose profile matches a channel, in the order of Defs.
+	ChlauthFor(channel string) []*objdef.Def
 	// MCAUser is that of a SVRCONN, AMQP or MQTT channel.
 	MCAUser(channel string) string
 	// ConnectedUsers returns the groups of the newest connection of each user whose groups were found by name.

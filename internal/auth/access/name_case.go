@@ -16,7 +16,7 @@ var entityKeywords = map[string]string{"GROUP": auth.Group, "PRINCIPAL": auth.Pr
 
 // CaseWarnings returns a warning for each user, group or profile in a command that is unknown, but differs from a known one only in case.
 // MQSC folds an unquoted name to upper case, so the command succeeds without affecting the intended user.
-// await is called before a definition is read, or with the name "*" a class of them.
+// await is called before a definition is read.
 func (ctl *Control) CaseWarnings(c *attr.Command, await func(objdef.Class, string)) (warnings []attr.Message) {
 	if c.Verb == "DISPLAY" {
 		return nil
@@ -86,11 +86,9 @@ func (ctl *Control) spellings(c *attr.Command, keyword, entityType, name string,
 		known = append(known, lower)
 	}
 	if entityType == auth.Principal && keyword != "MCAUSER" && !slices.Contains(known, name) { // an MCAUSER needs no account
-		await(objdef.ClassChannel, "*")
-		for _, channel := range ctl.host.Defs(objdef.ClassChannel) {
-			if user := strings.TrimSpace(channel.Get("MCAUSER")); strings.EqualFold(user, name) {
-				known = append(known, user)
-			}
+		await(objdef.ByMCAUser, lower)
+		for _, channel := range ctl.host.Mentioning(objdef.ByMCAUser, lower) {
+			known = append(known, strings.TrimSpace(channel.Get("MCAUSER")))
 		}
 	}
 	return known

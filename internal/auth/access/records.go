@@ -112,14 +112,19 @@ func (ctl *Control) chlauthRules() *ruleSnap {
 	if s := ctl.rules.Load(); s != nil && s.gen == gen {
 		return s
 	}
-	s := &ruleSnap{gen: gen}
-	for _, d := range ctl.host.Defs(objdef.ClassChlauth) {
+	s := ctl.rulesOf(ctl.host.Defs(objdef.ClassChlauth))
+	s.gen = gen
+	ctl.rules.Store(s)
+	return s
+}
+
+func (ctl *Control) rulesOf(defs []*objdef.Def) *ruleSnap {
+	s := &ruleSnap{defs: defs}
+	for _, d := range defs {
 		rule := RuleOf(d)
 		rule.Names = ctl.directoryNames()
 		s.rules = append(s.rules, rule)
-		s.defs = append(s.defs, d)
 	}
-	ctl.rules.Store(s)
 	return s
 }
 

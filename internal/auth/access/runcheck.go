@@ -52,7 +52,7 @@ func (s *ruleSnap) def(r *auth.Rule) *objdef.Def {
 // RunCheck returns the channel authentication records that would warn about an inbound channel, then the one that
 // would decide. It fails if the result depends on a host name that cannot be looked up.
 func (ctl *Control) RunCheck(ctx context.Context, q auth.Query) ([]*objdef.Def, error) {
-	rules := ctl.chlauthRules()
+	rules := ctl.rulesOf(ctl.host.ChlauthFor(q.Channel))
 	if blocker, _ := auth.BlockedAddr(rules.rules, q.Addr); blocker == nil || blocker.Warn {
 		q.FindHosts = ctl.hostFinder(ctx, &q)
 	}

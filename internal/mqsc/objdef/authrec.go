@@ -78,3 +78,9 @@ func AuthTypeOf(c Class) string {
 	}
 	return ""
 }
+
+// These stand in for a class in the keys of definitions that are found by an attribute.
+const (
+	ByMCAUser Class = "MCAUSER of a channel" // in lower case
+	ByProcess Class = "PROCESS of a queue"
+)

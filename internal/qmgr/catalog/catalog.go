@@ -85,10 +85,11 @@ type Catalog[O Object] struct {
 	mu        invariants.RankedRW[invariants.Registry]
 	byName    map[objdef.Class]map[string]O
 	byQueueID map[store.QID]O
-	byTopic   map[string]O           // topic objects by TOPICSTR, except for the empty one
-	bySubID   map[string]O           // in upper case
-	byManaged map[string]O           // subscriptions, by the name of their managed queue
-	byOwner   map[Key]map[O]struct{} // by ownerPrefix
+	byTopic   map[string]O  // topic objects by TOPICSTR, except for the empty one
+	bySubID   map[string]O  // in upper case
+	byManaged map[string]O  // subscriptions, by the name of their managed queue
+	byOwner   objectSets[O] // by ownerPrefix
+	byMention objectSets[O]
 
 	nextQueueID atomic.Uint32
 	completer   completer
@@ -97,7 +98,7 @@ type Catalog[O Object] struct {
 // New returns an empty catalog.
 func New[O Object](host Host[O], o Options) *Catalog[O] {
 	c := &Catalog[O]{host: host, opt: o, byName: map[objdef.Class]map[string]O{}, byQueueID: map[store.QID]O{},
-		byTopic: map[string]O{}, bySubID: map[string]O{}, byManaged: map[string]O{}, byOwner: map[Key]map[O]struct{}{}}
+		byTopic: map[string]O{}, bySubID: map[string]O{}, byManaged: map[string]O{}, byOwner: objectSets[O]{}, byMention: objectSets[O]{}}
 	c.nextQueueID.Store(1)
 	c.completer.start = o.Go
 	return c
@@ -293,13 +294,13 @@ func (c *Catalog[O]) AuthorityKeys(k Key) []Key {
 }
 
 // ownerPrefix returns the start of a name that says to what the object belongs: the object type and profile of an authority
-// record, or the flow of a node or wire. It is "" for other objects.
+// record, the profile of a channel authentication record, or the flow of a node or wire. It is "" for other objects.
 func ownerPrefix(class objdef.Class, name string) string {
 	var count int
 	switch class {
 	case objdef.ClassAuthrec:
 		count = 2
-	case "FNODE", "FWIRE":
+	case objdef.ClassChlauth, "FNODE", "FWIRE":
 		count = 1
 	default:
 		return ""
@@ -325,10 +326,7 @@ func (c *Catalog[O]) insertLocked(k Key) O {
 	}
 	c.byName[k.Class][k.Name] = o
 	if owner := (Key{k.Class, ownerPrefix(k.Class, k.Name)}); owner.Name != "" {
-		if c.byOwner[owner] == nil {
-			c.byOwner[owner] = map[O]struct{}{}
-		}
-		c.byOwner[owner][o] = struct{}{}
+		c.byOwner.add(owner, o)
 	}
 	return o
 }
@@ -337,6 +335,12 @@ func (c *Catalog[O]) insertLocked(k Key) O {
 func (c *Catalog[O]) defineLocked(o O, d *objdef.Def, queueID store.QID) {
 	e := o.entry()
 	old := e.def.Swap(d)
+	if k, ok := Mention(old); ok {
+		c.byMention.remove(k, o)
+	}
+	if k, ok := Mention(d); ok {
+		c.byMention.add(k, o)
+	}
 	switch {
 	case e.Class == objdef.ClassSub:
 		if old != nil {
@@ -363,10 +367,10 @@ func (c *Catalog[O]) removeLocked(o O) {
 		c.unindexSubLocked(o, d)
 	}
 	if owner := (Key{e.Class, ownerPrefix(e.Class, e.Name)}); owner.Name != "" {
-		delete(c.byOwner[owner], o)
-		if len(c.byOwner[owner]) == 0 {
-			delete(c.byOwner, owner)
-		}
+		c.byOwner.remove(owner, o)
+	}
+	if k, ok := Mention(e.Def()); ok {
+		c.byMention.remove(k, o)
 	}
 }
 

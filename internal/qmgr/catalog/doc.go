@@ -2,8 +2,8 @@
 //
 // # Types
 //
-// A Catalog finds objects by name, queue id, topic string and SUBID. It is generic, so it does not know what else an
-// object holds. An object embeds an Entry, which has its name, its definition and its latch. A definition is immutable:
+// A Catalog finds objects by name, queue id, topic string, SUBID and Mention. It is generic, so it does not know what
+// else an object holds. An object embeds an Entry, which has its name, its definition and its latch. A definition is immutable:
 // a change replaces it, and readers need no lock.
 //
 // A Change is the only way to create, alter or delete a definition. Commands, MQI calls and the queue manager itself all
@@ -49,5 +49,5 @@
 //
 // # Files
 //
-// Read catalog.go (lookups), change.go (building a change), complete.go (its outcome) and stored.go (the records).
+// Read catalog.go and mention.go (lookups), change.go (building a change), complete.go (its outcome) and stored.go (the records).
 package catalog
