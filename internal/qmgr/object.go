@@ -40,6 +40,9 @@ type Key = catalog.Key
 // Change is an atomic change of definitions.
 type Change = catalog.Change[*Object]
 
+// Transition is what a Change does to one object.
+type Transition = catalog.Transition[*Object]
+
 // Object is a catalog entry with its run-time state.
 type Object struct {
 	catalog.Entry

@@ -148,7 +148,7 @@ func (subs *Subscriptions) enterTree(o *Object, d *Def, opt subOptions) (upTo ui
 	state := s.Owner.(*subState)
 	state.newOnly, s.By = opt.newOnly, addedBy(opt.by, s)
 	if !opt.loaded && getsRetained(s) {
-		state.start.Store(newSubStart())
+		state.start.Store(newSubStart(opt.gate))
 	}
 	defer func() { startOf(s).entered(upTo) }()
 	upTo, err = subs.retain.Subscribe(func(newest uint64) (uint64, error) {

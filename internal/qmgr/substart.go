@@ -21,6 +21,9 @@ type subStart struct {
 	known chan struct{} // closed when upTo is set
 	upTo  uint64        // see sendRetained
 
+	gate   Gate        // nil unless a script has commands in flight
+	passed atomic.Bool // gate has returned true
+
 	anyEarly atomic.Bool // saves MQSUB the lock
 
 	mu     invariants.Ranked[invariants.Leaf]
@@ -36,8 +39,8 @@ type earlyCopy struct {
 	rc     mqi.RC
 }
 
-func newSubStart() *subStart {
-	return &subStart{known: make(chan struct{}), early: map[string]*earlyCopy{}}
+func newSubStart(gate Gate) *subStart {
+	return &subStart{gate: gate, known: make(chan struct{}), early: map[string]*earlyCopy{}}
 }
 
 // startOf returns nil unless the subscription is being created.
@@ -55,6 +58,16 @@ func (st *subStart) entered(upTo uint64) {
 		st.upTo = upTo
 		close(st.known)
 	}
+}
+
+// admitsCopies precedes every copy. It waits at the gate.
+func (st *subStart) admitsCopies() bool {
+	if st == nil || st.gate == nil || st.passed.Load() {
+		return true
+	}
+	open := st.gate()
+	st.passed.Store(open)
+	return open
 }
 
 // putEarly precedes a live copy that c makes.

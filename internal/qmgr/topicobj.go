@@ -41,6 +41,20 @@ func topicAttrs(d *Def) pubsub.Attrs {
 	return a
 }
 
+// OnlyNames reports whether a new topic object just gives its topic string a name, so that publications and subscriptions are treated
+// as without it.
+func (subs *Subscriptions) OnlyNames(d *Def) bool {
+	for a, value := range topicAttrs(d) {
+		switch {
+		case objdef.Blank(value), value == "ASPARENT", pubsub.Attr(a) == pubsub.CLROUTE:
+		case pubsub.Attr(a) == pubsub.WILDCARD && value == "PASSTHRU", pubsub.Attr(a) == pubsub.PROXYSUB && value == "FIRSTUSE":
+		default:
+			return false
+		}
+	}
+	return !subs.m.distributing() // it could override a clustered one
+}
+
 // topicApplied makes the topic tree follow a topic object. After a deletion the topics below resolve without it.
 func (subs *Subscriptions) topicApplied(old, next *Def) {
 	if next != nil {

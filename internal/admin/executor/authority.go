@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -77,20 +78,31 @@ func (x *Request) mayTarget(d, old *objdef.Def) *attr.Reply {
 	if x.id.Admin {
 		return nil
 	}
-	for _, alternatives := range x.m.Access().TargetNeeds(x.id.User, d, old) {
+	for _, alternatives := range x.m.Access().TargetNeeds(x.id.User, d, old, x.awaitEarlier) {
 		// Only records count here: having created a dynamic queue of the target's name does not.
-		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.m.Access().Missing(&x.id, &n); return lacks == 0 }) {
-			lacks, by := x.m.Access().Missing(&x.id, &alternatives[0])
+		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.ungranted(&x.id, &n); return lacks == 0 }) {
+			lacks, by := x.ungranted(&x.id, &alternatives[0])
 			return x.deniedTo(x.id.User, &alternatives[0], lacks, by)
 		}
 	}
 	return nil
 }
 
+// ungranted returns what a user lacks under the authority records, as the earlier commands leave them.
+func (x *Request) ungranted(who *auth.Identity, n *access.Need) (lacks auth.Auth, by []string) {
+	k := qmgr.Key{Class: objdef.ClassAuthrec, Name: "*"}
+	if who == &x.id {
+		k = ownAuthority(n.Type, n.Name)
+	}
+	x.awaitEarlier(k.Class, k.Name)
+	return x.m.Access().Missing(who, n)
+}
+
 // missing returns what the command's user lacks. The creator of a dynamic queue has every authority over it.
 func (x *Request) missing(n *access.Need) (lacks auth.Auth, by []string) {
-	lacks, by = x.m.Access().Missing(&x.id, n)
+	lacks, by = x.ungranted(&x.id, n)
 	if lacks != 0 && n.Type == "QUEUE" && !x.id.Unproven {
+		x.awaitEarlier(objdef.ClassQueue, n.Name)
 		if o := x.m.Lookup(objdef.ClassQueue, n.Name); o != nil && o.CreatedBy(x.id.User) {
 			return 0, nil
 		}
@@ -131,7 +143,7 @@ func (x *Request) maySub(d, old *objdef.Def, topic string) *attr.Reply {
 		return nil
 	}
 	x.m.Access().CompleteGroups(x.ctx, who)
-	n, isCreator := x.m.PutNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
+	n, isCreator := x.destNeed(d, who)
 	if n == nil { // the destination cannot be resolved yet
 		n = &access.Need{Type: "RQMNAME", Name: d.Get("DESTQMGR"), Auth: auth.Put}
 	}
@@ -144,11 +156,27 @@ func (x *Request) maySub(d, old *objdef.Def, topic string) *attr.Reply {
 		needs = needs[1:]
 	}
 	for i := range needs {
-		if lacks, by := x.m.Access().Missing(who, &needs[i]); lacks != 0 {
+		if lacks, by := x.ungranted(who, &needs[i]); lacks != 0 {
 			return x.deniedTo(who.User, &needs[i], lacks, by)
 		}
 	}
 	return nil
+}
+
+// destNeed is Manager.PutNeed for the destination of a subscription, as the earlier commands leave it.
+func (x *Request) destNeed(d *objdef.Def, who *auth.Identity) (need *access.Need, isCreator bool) {
+	dest := d.Get("DEST")
+	var queue *objdef.Def
+	if x.hasLocalDest(d) {
+		queue = x.expected(objdef.ClassQueue, dest)
+	}
+	switch {
+	case queue == nil || queue.Kind != "QLOCAL" || !objdef.Blank(queue.Get("CLUSTER")+queue.Get("CLUSNL")):
+		x.awaitEarlier(objdef.ClassQueue, "*")
+	case x.m.Lookup(objdef.ClassQueue, dest) == nil: // it is being created
+		return &access.Need{Type: "QUEUE", Name: dest, Auth: auth.Put}, false
+	}
+	return x.m.PutNeed(dest, d.Get("DESTQMGR"), who)
 }
 
 // setsIdentity reports whether a definition chooses the identity context of publications. It does so with new values, or by
@@ -218,9 +246,10 @@ func (x *Request) lacking(n *access.Need) (lacks auth.Auth, by []string) {
 	if n.Topic == "" && (n.Type != "TOPIC" || n.Name != "") {
 		return x.missing(n)
 	}
+	x.awaitEarlier(objdef.ClassTopic, "*")
 	for _, name := range x.m.Subscriptions().TopicPath(n.Topic) {
 		n.Name = name
-		l, b := x.m.Access().Missing(&x.id, n)
+		l, b := x.ungranted(&x.id, n)
 		if l == 0 {
 			return 0, nil
 		}
@@ -235,6 +264,9 @@ func (x *Request) denied(n *access.Need, lacks auth.Auth, by []string) *attr.Rep
 
 // deniedTo logs and refuses a command because of what a user lacks.
 func (x *Request) deniedTo(user string, n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
+	if err := cmp.Or(x.interrupted, x.script.awaitAll(x.ctx)); err != nil { // earlier commands may change the event queue
+		return command.Interrupted(err)
+	}
 	e := mqi.Event{Qualifier: mqi.MQRQ_CMD_NOT_AUTHORIZED}
 	if x.c.Spec != nil {
 		e.Command = x.c.Spec.PCFNum

@@ -17,6 +17,6 @@
 //
 // # Files
 //
-// Read execute.go, then define.go and rules.go. script.go has the rule for overlapping commands, authority.go the checks for
-// users who are not administrators, and unread.go the check that no parameter is ignored.
+// Read execute.go, then define.go and rules.go. script.go and script_sub.go have the rules for overlapping commands,
+// authority.go the checks for users who are not administrators, and unread.go the check that no parameter is ignored.
 package executor

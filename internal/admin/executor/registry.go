@@ -23,8 +23,8 @@ type Command struct {
 	// Run is called with no lock held, once the command's row in access.Commands allows it.
 	// It returns the reply, or the result of Request.Submit.
 	Run func(*Request) *attr.Reply
-	// SelfContained promises that Run reads and changes only the definitions that it latches. A Script may then overlap
-	// the command with others.
+	// SelfContained promises that Run reads and changes only the objects that it latches, unless it first calls Request.RunAlone.
+	// A Script may then overlap the command with others.
 	SelfContained bool
 }
 
@@ -36,6 +36,8 @@ type Check struct {
 	Validate func(r *Request, old, next *objdef.Def) *attr.Reply
 	// Concerns limits Validate to some changes, which lets the others overlap. It must read only its arguments.
 	Concerns func(old, next *objdef.Def) bool
+	// SelfContained promises that Validate reads only the object and its status, so that the command can still overlap others.
+	SelfContained bool
 	// Warn returns security warnings for the reply and the log. It must read only its arguments.
 	Warn func(old, next *objdef.Def) []string
 	// Remark returns other warnings for a successful reply. It must read only its arguments.
@@ -44,7 +46,8 @@ type Check struct {
 
 // Group is the part of a queue-sharing group that handles commands.
 type Group interface {
-	// Intercept answers the authorized commands that the group handles, and returns nil for others.
+	// Intercept answers the authorized commands that the group handles, and returns nil for others. It must call Request.RunAlone
+	// before it reads or changes anything but the command's own private object.
 	Intercept(r *Request) *attr.Reply
 	// Try is Intercept for a command on a Scratch. It changes nothing in the group.
 	Try(r *Request) *attr.Reply

@@ -24,11 +24,14 @@ type Request struct {
 	id       auth.Identity
 	handler  *Command // nil unless another package supplies it
 
-	script *Script // nil for a single command
-	lane   lane
+	script      *Script // nil for a single command
+	alone       bool    // no other command of the script may overlap it
+	createsSub  bool
+	changes     []qmgr.Key // see Script.changing
+	assumed     []string   // the names of the objects that change.Requires create
+	interrupted error      // of a wait for earlier commands
 
 	change    *qmgr.Change
-	latched   []qmgr.Key
 	submitted bool
 	success   *attr.Reply // the reply once the submitted change is durable
 	completed atomic.Bool // the submitted change has had all its effects
@@ -151,7 +154,7 @@ func (x *Request) Latch(keys ...qmgr.Key) ([]*qmgr.Object, *attr.Reply) {
 	if err != nil {
 		return nil, command.Interrupted(err)
 	}
-	x.latched = keys
+	x.changes = append(x.changes, keys...)
 	return objects, nil
 }
 

@@ -30,11 +30,11 @@ func (x *Request) check(d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 	return x.RunChecks(objdef.ClassOf(d.Kind), old, d)
 }
 
-// aloneIfBusy is runAlone for a local queue that messages are involved with. Changing it can put trigger messages, and the
+// aloneIfBusy is RunAlone for a local queue that messages are involved with. Changing it can put trigger messages, and the
 // events of earlier commands can arrive on it.
 func (x *Request) aloneIfBusy(o *qmgr.Object) *attr.Reply {
 	if o.Queue != nil && x.script != nil && (o.Queue.Use() != qmgr.QueueUse{} || x.raisesEvents()) {
-		return x.runAlone()
+		return x.RunAlone()
 	}
 	return nil
 }
@@ -54,8 +54,10 @@ func (x *Request) RunChecks(class objdef.Class, old, next *objdef.Def) *attr.Rep
 		if check.Validate == nil || check.Concerns != nil && !check.Concerns(old, next) {
 			continue
 		}
-		if r := x.runAlone(); r != nil {
-			return r
+		if !check.SelfContained {
+			if r := x.RunAlone(); r != nil {
+				return r
+			}
 		}
 		if r := check.Validate(x, old, next); r != nil {
 			return r

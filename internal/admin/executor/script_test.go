@@ -1,10 +1,12 @@
 package executor_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +28,7 @@ import (
 )
 
 // slowStore completes a transaction only when every goroutine of the synctest bubble waits. So a script overlaps as many
-// commands as it can.
+// commands as it can. It has no space for a record that contains refusedMark.
 type slowStore struct {
 	store.Store
 	syncs atomic.Int32
@@ -35,13 +37,18 @@ type slowStore struct {
 	next time.Time // when the open batch is durable
 }
 
+const refusedMark = "REFUSED"
+
 type slowTicket struct {
-	store.Ticket
-	durable time.Time
+	store.Ticket // nil if the transaction is refused
+	durable      time.Time
 }
 
 func (s *slowStore) Submit(tx *store.Tx) store.Ticket {
-	ticket := s.Store.Submit(tx)
+	var ticket store.Ticket
+	if !slices.ContainsFunc(tx.Entries(), func(e store.Entry) bool { return bytes.Contains(e.Value, []byte(refusedMark)) }) {
+		ticket = s.Store.Submit(tx)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.next.After(time.Now()) {
@@ -52,7 +59,14 @@ func (s *slowStore) Submit(tx *store.Tx) store.Ticket {
 }
 
 func (t slowTicket) Wait(ctx context.Context) error {
-	time.Sleep(time.Until(t.durable))
+	select {
+	case <-time.After(time.Until(t.durable)):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if t.Ticket == nil {
+		return store.ErrFull
+	}
 	return t.Ticket.Wait(ctx)
 }
 
@@ -67,13 +81,18 @@ type world struct {
 var (
 	root     = auth.Identity{User: "root", Admin: true}
 	operator = auth.Identity{User: "joe", Groups: []string{"ops"}}
+	// deputy is no administrator, but may change authority records, including its own.
+	deputy = auth.Identity{User: "ann", Groups: []string{"ops", "deputies"}}
 )
 
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, disk: &slowStore{Store: store.OpenMem()}}
 	w.m = qmgrtest.Start(t, qmgr.Options{Store: w.disk, Clock: clock.NewFake(time.Unix(1e9, 0)), User: "root"},
 		"DEFINE QLOCAL(INIT)", "SET AUTHREC PROFILE('@class') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CRT)",
-		"SET AUTHREC PROFILE('A') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CHG,DLT)")
+		"SET AUTHREC PROFILE('A') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CHG,DLT)", "SET AUTHREC OBJTYPE(QMGR) GROUP('deputies') AUTHADD(CHG,ALTUSR)")
+	for _, objType := range []string{"QUEUE", "TOPIC", "CHANNEL", "PROCESS"} {
+		qmgrtest.MustRun(t, w.m, "root", "SET AUTHREC PROFILE('**') OBJTYPE("+objType+") GROUP('deputies') AUTHADD(ALL,CRT)")
+	}
 	var err error
 	if w.conn, err = w.m.Connect(t.Context(), root, qmgr.ConnectOptions{}); err != nil {
 		t.Fatal(err)
@@ -117,6 +136,15 @@ func (w *world) state() (lines []string) {
 	for k, d := range w.m.Catalog().Definitions() {
 		lines = append(lines, fmt.Sprintf("%q %q", k, d.Encode(0)))
 	}
+	for _, table := range []store.Table{store.TableObjects, store.TableSubs, store.TableAuthority} {
+		err := w.disk.Range(table, nil, nil, func(key, _ []byte) error {
+			lines = append(lines, fmt.Sprintf("stored %q", key))
+			return nil
+		})
+		if err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	slices.Sort(lines)
 	for _, o := range w.m.List("*", objdef.ClassQueue) {
 		if o.Queue == nil || o.Queue.Use().Depth == 0 {
@@ -140,6 +168,8 @@ func (w *world) state() (lines []string) {
 	return lines
 }
 
+var serialNumber = regexp.MustCompile(`[0-9A-F]{16,}`)
+
 // compareRuns runs commands piped and one at a time, and returns the replies and the final state.
 func compareRuns(t *testing.T, id auth.Identity, commands []string) (outcome string) {
 	t.Helper()
@@ -150,6 +180,13 @@ func compareRuns(t *testing.T, id auth.Identity, commands []string) (outcome str
 			results[i] = strings.Split(w.run(id, texts...), "\n")
 			results[i] = append(results[i], w.state()...)
 		})
+	}
+	if strings.Contains(strings.Join(commands, ""), refusedMark) { // an aborted subscription has used up a SUBID
+		for _, lines := range results {
+			for i := range lines {
+				lines[i] = serialNumber.ReplaceAllString(lines[i], "SUBID")
+			}
+		}
 	}
 	piped, single := append(results[0], "the end"), append(results[1], "the end")
 	for i := range min(len(piped), len(single)) {
@@ -171,6 +208,32 @@ func TestCommandSeesTheOneBefore(t *testing.T) {
 		"a transmission queue": {root, []string{"DEFINE QLOCAL(X) USAGE(XMITQ)", "DEFINE SUB(X) TOPICSTR('a') DEST(IN) DESTQMGR(X)"},
 			"X holds", "AMQ8101"},
 		"the authority to replace": {operator, []string{"DEFINE QLOCAL(B)", "DEFINE QLOCAL(B) REPLACE DESCR('mine')"}, "AMQ8135E", "mine"},
+		"withdrawn authority": {deputy, []string{"SET AUTHREC PROFILE(B) OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
+			"DEFINE QALIAS(C) TARGET(B) DESCR('mine')"}, "AMQ8135E", "mine"},
+		"authority withdrawn by a generic profile": {deputy, []string{"SET AUTHREC PROFILE('B*') OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
+			"DEFINE QALIAS(C) TARGET(B) DESCR('mine')"}, "AMQ8135E", "mine"},
+		"the authority to grant": {deputy, []string{"DELETE AUTHREC OBJTYPE(QMGR) GROUP('deputies')",
+			"SET AUTHREC PROFILE(B) OBJTYPE(QUEUE) GROUP('mine') AUTHADD(GET)"}, "AMQ8135E", "mine"},
+		"granted authority": {deputy, []string{"SET AUTHREC PROFILE(N) OBJTYPE(NAMELIST) PRINCIPAL('ann') AUTHADD(CRT)",
+			"DEFINE NAMELIST(N) DESCR('mine')"}, "mine", "AMQ8135E"},
+		"a grant that is not stored": {deputy, []string{
+			"SET AUTHREC PROFILE(N) OBJTYPE(NAMELIST) PRINCIPAL('ann') GROUP(REFUSED) AUTHADD(CRT)", "DEFINE NAMELIST(N) DESCR('mine')"},
+			"AMQ8135E", "mine"},
+		"authority that goes with its queue": {operator, []string{"DEFINE QLOCAL(A)", "DELETE QLOCAL(A)",
+			"DEFINE QALIAS(B) TARGET(A) DESCR('mine')"}, "AMQ8135E", "mine"},
+		"the authority of SUBUSER": {deputy, []string{"DEFINE QLOCAL(Q)", "SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('bob') AUTHADD(PUT)",
+			"DEFINE SUB(S) TOPICSTR('c') DEST(Q) SUBUSER('bob') USERDATA('mine')"}, "mine", "AMQ8135E"},
+		"a queue that names the process": {deputy, []string{"DEFINE QLOCAL(Q) INITQ(INIT) PROCESS(P)",
+			"SET AUTHREC PROFILE(INIT) OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)", "DEFINE PROCESS(P) APPLICID('mine')",
+			"ALTER QLOCAL(Q) INITQ(' ') PROCESS(' ')", "DEFINE PROCESS(P) APPLICID('allowed')"}, "allowed", "mine"},
+		"a new MCAUSER": {root, []string{"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('joe')",
+			"SET CHLAUTH(C) TYPE(BLOCKUSER) USERLIST(JOE)"}, "'joe' exists", "E: "},
+		"a new queue and topic": {root, []string{"DEFINE QLOCAL(Q)", "DEFINE TOPIC(T) TOPICSTR('b')",
+			"DEFINE SUB(S) TOPICOBJ(T) TOPICSTR('open') DEST(Q)"}, `Q holds "retained on b/open"`, "E: "},
+		"a queue that is not stored": {root, []string{"DEFINE QLOCAL(Q) DESCR(REFUSED)", "DEFINE SUB(S) TOPICSTR('c') DEST(Q)",
+			"DEFINE SUB(R) TOPICSTR('a') DEST(Q)", "DISPLAY TPSTATUS('c') TYPE(SUB)"}, "AMQ8147E", "AMQ8094I"},
+		"a topic that is not stored": {root, []string{"DEFINE TOPIC(T) TOPICSTR('c') DESCR(REFUSED)",
+			"DEFINE SUB(S) TOPICOBJ(T) DESTCLAS(MANAGED)"}, "AMQ8147E", "SYSTEM.MANAGED.DURABLE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if outcome := compareRuns(t, c.id, c.commands); !strings.Contains(outcome, c.want) || strings.Contains(outcome, c.absent) {
@@ -192,6 +255,10 @@ var (
 		"DEFINE SUB(<s>) LIKE(<s>)", "ALTER SUB(<s>) DEST(<q>)", "DELETE SUB(<s>)", "CLEAR TOPICSTR('<topic>') CLTRTYPE(RETAINED)",
 		"SET AUTHREC PROFILE(<q>) OBJTYPE(QUEUE) GROUP(<group>) <authority>", "DELETE AUTHREC PROFILE(<q>) OBJTYPE(QUEUE) GROUP(<group>)",
 		"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('joe') <replace>", "SET CHLAUTH(C) TYPE(BLOCKUSER) USERLIST(JOE) ACTION(<action>)",
+		"DEFINE CHANNEL(C) CHLTYPE(CLNTCONN) CONNAME(LOCALHOST)", "DELETE CHANNEL(C)", "DEFINE SUB(<s>) <source> <dest> SUBUSER('joe')",
+		"DEFINE QLOCAL(<q>) <refused>\nDEFINE SUB(<s>) <source> <dest> <subattr>",
+		"DEFINE TOPIC(T) TOPICSTR('<topic>') <refused>\nDEFINE SUB(<s>) TOPICOBJ(T) <dest> <subattr>", "DELETE QLOCAL(<q>) PURGE",
+		"SET AUTHREC PROFILE(<profile>) OBJTYPE(<type>) <entity> <own>", "DELETE AUTHREC PROFILE(<profile>) OBJTYPE(<type>) <entity>",
 		"ALTER QMGR <qmgr>", "DISPLAY QLOCAL(<q>) CURDEPTH",
 	}
 	scriptChoices = map[string]string{
@@ -205,11 +272,16 @@ var (
 		"<source>": "TOPICSTR('#')|TOPICSTR('b/#')|TOPICSTR('a')|TOPICSTR('c')|TOPICSTR('c/d')|TOPICOBJ(T)",
 		"<dest>":   "DEST(A)|DEST(B)|DEST(C)|DESTCLAS(MANAGED)|DESTCLAS(MANAGED)|DEST(R) DESTQMGR(A)",
 		"<group>":  "'ops'|OPS", "<authority>": "AUTHADD(ALL)|AUTHADD(CHG)|AUTHRMV(CHG)", "<action>": "ADD|REMOVE|REMOVEALL",
-		"<qmgr>": "CONFIGEV(ENABLED)|CONFIGEV(DISABLED)|CMDEV(ENABLED)|PSMODE(DISABLED)|PSMODE(ENABLED)|DEFXMITQ(B)",
+		"<refused>": "|DESCR(REFUSED)", "<subattr>": "||USERDATA(REFUSED)|REQONLY(YES)|SUBLEVEL(5)", "<profile>": "A|B|T|'A*'|'*'|'@class'|SYSTEM.BASE.TOPIC",
+		"<type>": "QUEUE|QUEUE|TOPIC", "<entity>": "GROUP('deputies')|GROUP('deputies')|PRINCIPAL('ann')|PRINCIPAL('joe')",
+		"<own>":  "AUTHADD(ALL)|AUTHRMV(ALL)|AUTHADD(CRT)",
+		"<qmgr>": "AUTHOREV(ENABLED)|CONFIGEV(ENABLED)|CONFIGEV(DISABLED)|CMDEV(ENABLED)|PSMODE(DISABLED)|PSMODE(ENABLED)|DEFXMITQ(B)",
 	}
 )
 
+// randomScript has either commands that the store refuses or events, because these contain SUBIDs.
 func randomScript(random *rand.Rand) (commands []string) {
+	without := []string{refusedMark, "EV(ENABLED)"}[random.IntN(2)]
 	placeholders := slices.Sorted(maps.Keys(scriptChoices))
 	for len(commands) < 60 {
 		form := scriptForms[random.IntN(len(scriptForms))]
@@ -221,19 +293,18 @@ func randomScript(random *rand.Rand) (commands []string) {
 					command = strings.Replace(command, placeholder, choices[random.IntN(len(choices))], 1)
 				}
 			}
-			commands = append(commands, command)
+			if !strings.Contains(command, without) {
+				commands = append(commands, strings.Split(command, "\n")...)
+			}
 		}
 	}
 	return commands
 }
 
 func TestPipedScriptEqualsSingleCommands(t *testing.T) {
-	withMessages, scripts := 0, testtier.Rounds(50, 1000)
+	withMessages, scripts := 0, testtier.Rounds(60, 1000)
 	for seed := range scripts {
-		id := root
-		if seed%10 == 9 {
-			id = operator
-		}
+		id := []auth.Identity{root, deputy, root, deputy, root, operator}[seed%6]
 		if outcome := compareRuns(t, id, randomScript(rand.New(rand.NewPCG(uint64(seed), 0)))); strings.Contains(outcome, `holds "retained`) {
 			withMessages++
 		}
@@ -244,21 +315,81 @@ func TestPipedScriptEqualsSingleCommands(t *testing.T) {
 }
 
 func TestLongScriptsShareSyncs(t *testing.T) {
+	const application = "DEFINE QLOCAL(M#) REPLACE\nSET AUTHREC PROFILE(m#) OBJTYPE(QUEUE) GROUP('app') AUTHADD(GET)\n" +
+		"DEFINE SUB(M#) TOPICSTR('m/#x') DEST(M#) REPLACE"
+	forms := []string{
+		"DEFINE QLOCAL(Q#)\nSET AUTHREC PROFILE(Q#) OBJTYPE(QUEUE) GROUP(APPS) AUTHADD(GET)\nDEFINE TOPIC(T#) TOPICSTR('t/#x')",
+		"DEFINE QLOCAL(Q#) REPLACE", "DEFINE SUB(S#) TOPICSTR('s') DESTCLAS(MANAGED)", "DEFINE SUB(S#) DESTCLAS(MANAGED) REPLACE",
+		"DELETE SUB(S#)\nDELETE QLOCAL(Q#)", application, application, "DEFINE QLOCAL(B#)\nDEFINE QALIAS(A#) TARGET(B#)",
+		"DEFINE CHANNEL(C#) CHLTYPE(SVRCONN) MCAUSER('app')\nSET CHLAUTH(C#) TYPE(USERMAP) CLNTUSER('Joe') USERSRC(CHANNEL)", "DELETE CHANNEL(C#)",
+	}
+	check := func(id auth.Identity, forms ...string) {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			for _, form := range forms {
+				var script strings.Builder
+				for i := range 200 {
+					script.WriteString(strings.ReplaceAll(form, "#", fmt.Sprint(i)) + "\n")
+				}
+				w.disk.syncs.Store(0)
+				if replies := w.run(id, script.String()); strings.Contains(replies, "E: ") || w.disk.syncs.Load() > 10 {
+					t.Errorf("%s by %s: %d syncs\n%.200s", form, id.User, w.disk.syncs.Load(), replies)
+				}
+			}
+		})
+	}
+	check(deputy, forms...)
+	check(root, append(forms, "DEFINE QLOCAL(N#)\nDEFINE TOPIC(N#) TOPICSTR('n/#x')\nDEFINE SUB(N#) TOPICOBJ(N#) DEST(N#)")...)
+}
+
+// submit starts commands, and returns the last without waiting for it.
+func submit(ctx context.Context, t *testing.T, script *executor.Script, commands ...string) (last mqsc.Pending) {
+	for _, text := range commands {
+		c, err := mqsc.ParseCommand(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		last = script.Submit(ctx, c)
+	}
+	return last
+}
+
+func TestPublicationMeetsSubscriptionWhoseQueueIsNotDurable(t *testing.T) {
+	for attributes, delivered := range map[string]bool{"DESCR(KEPT)": true, "DESCR(REFUSED)": false, "PUT(ENABLED)": true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			if attributes == "PUT(ENABLED)" {
+				w.run(root, "DEFINE QLOCAL(Q) PUT(DISABLED)")
+			}
+			w.run(root, "DEFINE TOPIC(C) TOPICSTR('c') NPMSGDLV(ALL) USEDLQ(NO)") // a refused copy fails the put
+			before := time.Now()
+			last := submit(t.Context(), t, executor.For(w.m).NewScript(root), "DEFINE QLOCAL(Q) REPLACE "+attributes,
+				"DEFINE SUB(S) TOPICSTR('c') DEST(Q)")
+			if time.Now() != before {
+				t.Fatal("the subscription has waited for its queue")
+			}
+			od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+			od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, "c"
+			if err := w.conn.Put1(t.Context(), &od, &md, &pmo, []byte("live")); err != nil {
+				t.Errorf("%s: %v", attributes, err)
+			}
+			if failed := last.Wait(t.Context()).Failed(); failed == delivered || slices.Contains(w.state(), `Q holds "live"`) != delivered {
+				t.Errorf("%s: failed is %t, and the publication should be delivered: %t", attributes, failed, delivered)
+			}
+		})
+	}
+}
+
+func TestInterruptedCommandDoesNotUseWithdrawnAuthority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		for _, form := range []string{
-			"DEFINE QLOCAL(Q#)\nSET AUTHREC PROFILE(Q#) OBJTYPE(QUEUE) GROUP(APPS) AUTHADD(GET)\nDEFINE TOPIC(T#) TOPICSTR('t/#x')",
-			"DEFINE QLOCAL(Q#) REPLACE", "DEFINE SUB(S#) TOPICSTR('s') DESTCLAS(MANAGED)", "DEFINE SUB(S#) DESTCLAS(MANAGED) REPLACE",
-			"DELETE SUB(S#)\nDELETE QLOCAL(Q#)",
-		} {
-			var script strings.Builder
-			for i := range 200 {
-				script.WriteString(strings.ReplaceAll(form, "#", fmt.Sprint(i)) + "\n")
-			}
-			w.disk.syncs.Store(0)
-			if replies := w.run(root, script.String()); strings.Contains(replies, "E: ") || w.disk.syncs.Load() > 10 {
-				t.Errorf("%s: %d syncs\n%.200s", form, w.disk.syncs.Load(), replies)
-			}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
+		defer cancel()
+		last := submit(ctx, t, executor.For(w.m).NewScript(deputy), "SET AUTHREC PROFILE(B) OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
+			"DEFINE QALIAS(C) TARGET(B)")
+		if !last.Wait(t.Context()).Failed() || w.m.Lookup(objdef.ClassQueue, "C") != nil {
+			t.Error("the alias was defined")
 		}
+		w.run(root, "DEFINE QLOCAL(LAST)") // lets the withdrawal complete
 	})
 }

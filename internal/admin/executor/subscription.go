@@ -57,22 +57,20 @@ func ruleSub(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if qmgr.ReservedForProxy(d.Name, old) || d.Get("SUBTYPE") == "PROXY" {
 		return command.Conflict(mqi.MQRC_SUB_NAME_ERROR, d.Name, "only the queue manager defines and alters proxy subscriptions ("+qmgr.ProxyPrefix+"qmgr.hash)")
 	}
+	x.createsSub = old == nil
+	if old == nil || old.SubExtra().Topic == "" { // an early release did not store the topic
+		x.awaitEarlier(subscriptionRules.Class, subscriptionRules.Name)
+	}
 	subs := x.m.Subscriptions()
 	topicStr, topicObj := d.Get("TOPICSTR"), d.Get("TOPICOBJ")
 	if topicStr == "" && objdef.Blank(topicObj) {
 		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR, TOPICOBJ or both are required")
 	}
-	source := d
-	if old != nil {
-		source = old // its topic stays, even if the topic object is gone
-	} else if _, known := subs.TopicString(topicObj); !known && !objdef.Blank(topicObj) {
-		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, topicObj)
+	full, r := x.subTopic(d, old)
+	if r != nil {
+		return r
 	}
-	full, err := subs.FullTopic(source)
-	if err == nil {
-		_, err = pubsub.ParseFilter(full, qmgr.SubScheme(d))
-	}
-	if err != nil {
+	if _, err := pubsub.ParseFilter(full, qmgr.SubScheme(d)); err != nil {
 		return TopicRefused(err, d.Name)
 	}
 	if _, err := selector.Parse(d.Get("SELECTOR")); err != nil {
@@ -114,8 +112,39 @@ func ruleSub(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	return nil
 }
 
+// subTopic returns the full topic string of a subscription.
+func (x *Request) subTopic(d, old *objdef.Def) (full string, refusal *attr.Reply) {
+	subs, topicObj := x.m.Subscriptions(), d.Get("TOPICOBJ")
+	var err error
+	switch {
+	case old != nil: // its topic stays, even if the topic object is gone
+		full, err = subs.FullTopic(old)
+	case objdef.Blank(topicObj):
+		full, err = pubsub.Combine("", false, d.Get("TOPICSTR"))
+	default:
+		var prefix string
+		if local := x.expected(objdef.ClassTopic, topicObj); local != nil {
+			prefix = local.Get("TOPICSTR")
+		} else if clustered, known := subs.TopicString(topicObj); known {
+			prefix = clustered
+		} else {
+			return "", command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, topicObj)
+		}
+		full, err = pubsub.Combine(prefix, true, d.Get("TOPICSTR"))
+	}
+	if err != nil {
+		return "", TopicRefused(err, d.Name)
+	}
+	return full, nil
+}
+
+// hasLocalDest reports whether a subscription's destination names no other queue manager.
+func (x *Request) hasLocalDest(d *objdef.Def) bool {
+	return objdef.Blank(d.Get("DESTQMGR")) || d.Get("DESTQMGR") == x.m.Name()
+}
+
 func (x *Request) checkDest(d, old *objdef.Def) *attr.Reply {
-	dest, qm := d.Get("DEST"), d.Get("DESTQMGR")
+	dest := d.Get("DEST")
 	if d.Get("DESTCLAS") == "MANAGED" {
 		if given, ok := x.c.Get("DEST"); ok && !objdef.Blank(given) && (old == nil || given != old.Get("DEST")) {
 			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "DEST cannot be specified with DESTCLAS(MANAGED)")
@@ -125,10 +154,8 @@ func (x *Request) checkDest(d, old *objdef.Def) *attr.Reply {
 	if objdef.Blank(dest) {
 		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is required unless DESTCLAS(MANAGED) is specified")
 	}
-	if objdef.Blank(qm) || qm == x.m.Name() {
-		if x.m.Lookup(objdef.ClassQueue, dest) == nil && !x.isRouted(dest) {
-			return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, dest)
-		}
+	if x.hasLocalDest(d) && x.expected(objdef.ClassQueue, dest) == nil && !x.isRouted(dest) {
+		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, dest)
 	}
 	return nil
 }
@@ -166,7 +193,14 @@ func (x *Request) putSub(o *qmgr.Object, old, d *objdef.Def) *attr.Reply {
 		if !x.c.Has("DESTCORL") { // an explicit 48 zeros keep the publisher's CorrelId
 			d.Set("DESTCORL", d.Get("SUBID"))
 		}
-		if refusal, refused := errors.AsType[*mqi.Error](subs.Create(x.ctx, x.change, o, d)); refused {
+		topic, r := x.subTopic(d, nil)
+		if r != nil {
+			return r
+		}
+		if x.interrupted != nil { // its checks are not valid, and Create has effects at once
+			return command.Interrupted(x.interrupted)
+		}
+		if refusal, refused := errors.AsType[*mqi.Error](subs.Create(x.ctx, x.change, o, d, topic, x.firstCopyGate())); refused {
 			return x.createRefused(refusal, d)
 		}
 	}

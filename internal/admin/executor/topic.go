@@ -47,7 +47,7 @@ var rootTopics = map[string]bool{
 func (x *Request) putTopic(o *qmgr.Object, old, d *objdef.Def) *attr.Reply {
 	if topic := d.Get("TOPICSTR"); old == nil && topic != "" {
 		if x.m.Catalog().ByTopic(topic) != nil { // the outcome depends on another object
-			if r := x.runAlone(); r != nil {
+			if r := x.RunAlone(); r != nil {
 				return r
 			}
 		}

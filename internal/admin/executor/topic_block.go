@@ -21,7 +21,7 @@ func warnOfBlock(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if d.Get("WILDCARD") != "BLOCK" || old != nil && old.Get("WILDCARD") == "BLOCK" {
 		return nil
 	}
-	if r := x.runAlone(); r != nil {
+	if r := x.RunAlone(); r != nil {
 		return r
 	}
 	var names []string

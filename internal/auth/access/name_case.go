@@ -61,9 +61,11 @@ func (ctl *Control) foldingWarnings(keyword string, class objdef.Class, name, ty
 	if typed == "" {
 		return nil
 	}
-	await(class, name)
-	await(class, typed)
-	if ctl.host.Def(class, name) != nil || ctl.host.Def(class, typed) == nil {
+	exists := func(name string) bool {
+		await(class, name)
+		return ctl.host.Def(class, name) != nil
+	}
+	if !exists(typed) || exists(name) {
 		return nil
 	}
 	return []attr.Message{caseWarning(keyword, name, typed)}

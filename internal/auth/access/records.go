@@ -106,6 +106,15 @@ func (ctl *Control) IsListed(id auth.Identity, users, groups []string) bool {
 	return slices.ContainsFunc(users, refers(auth.Principal)) || slices.ContainsFunc(groups, refers(auth.Group))
 }
 
+// AppliesTo reports whether a change of a record could change what an identity may do, and whether with more than one object.
+func (ctl *Control) AppliesTo(id *auth.Identity, r auth.Record) (applies, widely bool) {
+	if identifiesCreator(r) {
+		return true, true
+	}
+	applies = ctl.records().names.Refers(r.EntityType, r.Entity, id.User, id.Groups)
+	return applies, applies && auth.IsGenericProfile(r.Profile)
+}
+
 // chlauthRules are the channel authentication records in force, whether or not CHLAUTH(ENABLED) is set.
 func (ctl *Control) chlauthRules() *ruleSnap {
 	gen := ctl.gen.Load()

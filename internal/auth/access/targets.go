@@ -22,8 +22,9 @@ type Target struct {
 // change is a definition that a user wants to store.
 type change struct {
 	*objdef.Def
-	ctl  *Control
-	user string
+	ctl   *Control
+	user  string
+	await func(objdef.Class, string)
 }
 
 func (c change) text(key string) string { return strings.TrimSpace(c.Get(key)) }
@@ -92,8 +93,14 @@ func dynamicDestination(c change) [][]Need {
 
 // namesDynamicQueue reports whether authority over a dynamic queue would do. Its creator could delete it afterwards, and the
 // attribute would then lead to a cluster queue or a later queue of that name.
-func (ctl *Control) namesDynamicQueue(alternatives []Need) bool {
-	return slices.ContainsFunc(alternatives, func(n Need) bool { return n.Type == "QUEUE" && isDynamic(ctl.host.Def(objdef.ClassQueue, n.Name)) })
+func (c change) namesDynamicQueue(alternatives []Need) bool {
+	return slices.ContainsFunc(alternatives, func(n Need) bool {
+		if n.Type != "QUEUE" || !isDynamic(c.ctl.host.Def(objdef.ClassQueue, n.Name)) {
+			return false
+		}
+		c.await(objdef.ClassQueue, n.Name) // it may be being deleted
+		return isDynamic(c.ctl.host.Def(objdef.ClassQueue, n.Name))
+	})
 }
 
 func aliasTarget(c change) [][]Need {
@@ -119,10 +126,9 @@ func remoteTarget(c change) [][]Need {
 
 // triggeredProgram asks for the authority with which the user could put the same trigger messages.
 func triggeredProgram(c change) (needs [][]Need) {
-	for _, q := range c.ctl.host.Defs(objdef.ClassQueue) {
-		if strings.TrimSpace(q.Get("PROCESS")) == c.Name {
-			needs = append(needs, anyOf("QUEUE", strings.TrimSpace(q.Get("INITQ")), auth.Put, auth.Change))
-		}
+	c.await(objdef.ByProcess, c.Name)
+	for _, q := range c.ctl.host.Mentioning(objdef.ByProcess, c.Name) {
+		needs = append(needs, anyOf("QUEUE", strings.TrimSpace(q.Get("INITQ")), auth.Put, auth.Change))
 	}
 	return needs
 }
@@ -151,10 +157,11 @@ func channelUser(c change) [][]Need {
 }
 
 // TargetNeeds returns what a user needs for the targets of a definition: one alternative from each list. old is nil for a new
-// object, which may keep the values of its SYSTEM.DEFAULT object. It never waits.
-func (ctl *Control) TargetNeeds(user string, d, old *objdef.Def) (needs [][]Need) {
-	base := old
+// object, which may keep the values of its SYSTEM.DEFAULT object. await is called before another definition is read.
+func (ctl *Control) TargetNeeds(user string, d, old *objdef.Def, await func(objdef.Class, string)) (needs [][]Need) {
+	base, c := old, change{d, ctl, user, await}
 	if base == nil {
+		await(objdef.ClassOf(d.Kind), objdef.TemplateOf(d.Kind))
 		base = ctl.host.Def(objdef.ClassOf(d.Kind), objdef.TemplateOf(d.Kind))
 	}
 	if base == nil {
@@ -163,10 +170,10 @@ func (ctl *Control) TargetNeeds(user string, d, old *objdef.Def) (needs [][]Need
 	for _, t := range Targets {
 		changed := slices.ContainsFunc(t.Attributes, func(k string) bool { return strings.TrimSpace(d.Get(k)) != strings.TrimSpace(base.Get(k)) })
 		if slices.Contains(t.Kinds, cmp.Or(d.Get("CHLTYPE"), string(d.Kind))) && (changed || old == nil && defaultsAreRisky(d)) {
-			needs = append(needs, t.needs(change{d, ctl, user})...)
+			needs = append(needs, t.needs(c)...)
 		}
 	}
-	if slices.ContainsFunc(needs, ctl.namesDynamicQueue) {
+	if slices.ContainsFunc(needs, c.namesDynamicQueue) {
 		needs = append(needs, createQueues)
 	}
 	return slices.DeleteFunc(needs, func(alternatives []Need) bool { return len(alternatives) == 0 })

@@ -27,7 +27,7 @@ const (
 // Commands returns the handlers for an executor.Registry.
 func (e *Engine) Commands() []executor.Command {
 	on := func(verb string, run func(*executor.Request, *channel, *definition) *attr.Reply) executor.Command {
-		return executor.Command{Verb: verb, Object: "CHANNEL", Run: func(r *executor.Request) *attr.Reply {
+		return executor.Command{Verb: verb, Object: "CHANNEL", SelfContained: verb == "DELETE", Run: func(r *executor.Request) *attr.Reply {
 			d := e.commandTarget(r.Command().Name)
 			if t := command.ParamOf(r.Command(), "CHLTYPE"); d == nil || t != "" && chlType(t) != d.typ {
 				return r.Builtin()
@@ -239,6 +239,11 @@ func (e *Engine) deleteCommand(r *executor.Request, ch *channel, d *definition) 
 	}
 	if refusal := e.checkDelete(r, ch); refusal != nil {
 		return refusal
+	}
+	if control := e.controlOf(ch); control.RestoreGet || control.RestoreTrigger {
+		if again := r.RunAlone(); again != nil {
+			return again
+		}
 	}
 	if err := e.restoreQueue(r.Actor(), ch); err != nil {
 		return outcome(r, err)

@@ -268,11 +268,15 @@ type disk struct {
 	store.Store
 	full        atomic.Bool
 	largestUnit atomic.Int64 // if not 0, there is no space for more operations at once
+	slow        atomic.Pointer[slowSyncs]
 }
 
 func (d *disk) Submit(tx *store.Tx) store.Ticket {
 	if largest := int(d.largestUnit.Load()); d.full.Load() || largest > 0 && tx.Len() > largest {
 		return refusedTicket{}
+	}
+	if slow := d.slow.Load(); slow != nil {
+		return slow.delay(d.Store.Submit(tx))
 	}
 	return d.Store.Submit(tx)
 }

@@ -1,14 +1,16 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// ErrAborted is the outcome of a change that ended without being submitted.
+// ErrAborted is the outcome of a change that ended without being submitted, or that required one that failed.
 var ErrAborted = errors.New("the change was aborted")
 
 // InterruptedError reports that Wait gave up because its context ended. The change continues.
@@ -120,7 +122,31 @@ func (ch *Change[O]) complete(err error) {
 	defer close(ch.done)
 	defer ch.followUp()
 	defer ch.release()
+	if (err == nil || errors.Is(err, store.ErrFull)) && slices.ContainsFunc(ch.Requires, (*Change[O]).Failed) {
+		err = ch.revoke(err == nil)
+	}
 	ch.decide(err)
+}
+
+// revoke returns the outcome of a change whose requirement has failed. The store never refuses a removal for lack of space.
+func (ch *Change[O]) revoke(stored bool) error {
+	if !stored {
+		return ErrAborted
+	}
+	var tx store.Tx
+	for _, t := range ch.transitions {
+		tx.Unset(locate(t.Object.entry().Key()))
+	}
+	return cmp.Or(ch.catalog.opt.Store.Submit(&tx).Wait(context.Background()), ErrAborted)
+}
+
+// Failed waits until a submitted change is applied or aborted, and reports which. Unlike Wait, it does not wait for the events and
+// triggers that follow, so these may call it.
+func (ch *Change[O]) Failed() bool {
+	if !ch.released.Load() {
+		_ = ch.await(context.Background()) // fails only if the context ends
+	}
+	return ch.err != nil
 }
 
 // decide applies the change if err is nil, and otherwise aborts it.

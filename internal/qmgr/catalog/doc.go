@@ -39,6 +39,8 @@
 //     after the latch is released.
 //   - A new subscription and its retained publications are one transaction: Change.Write lets a unit of work carry the
 //     change's records.
+//   - A change may require earlier ones that are not durable yet. If the store accepts it but refuses one of those, its records
+//     are removed before it ends. Only a crash between the two leaves them.
 //   - Temporary queues and nondurable subscriptions are not stored. A change with no records does not wait for the store.
 //   - The catalog returns errors, never the replies of commands.
 //

@@ -109,7 +109,7 @@ func (s *Set) startWithService(d *objdef.Def) {
 
 // Check keeps a running channel from being deleted.
 func (s *Set) Check() executor.Check {
-	return executor.Check{Class: objdef.ClassChannel,
+	return executor.Check{Class: objdef.ClassChannel, SelfContained: true,
 		Concerns: func(_, next *objdef.Def) bool { return next == nil },
 		Validate: func(_ *executor.Request, old, _ *objdef.Def) *attr.Reply {
 			if s.portOf(old.Name) != nil {
