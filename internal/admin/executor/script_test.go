@@ -174,7 +174,7 @@ var serialNumber = regexp.MustCompile(`[0-9A-F]{16,}`)
 func compareRuns(t *testing.T, id auth.Identity, commands []string) (outcome string) {
 	t.Helper()
 	var results [2][]string
-	for i, texts := range [][]string{{strings.Join(commands, "\n")}, commands} {
+	for i, texts := range [][]string{{strings.Join(commands, "\n") + "\n"}, commands} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			results[i] = strings.Split(w.run(id, texts...), "\n")
