@@ -169,7 +169,8 @@ func (x *exec) displayAuthrec() *attr.Reply {
 	q := command.Select(x.c, strings.Fields("PROFILE ENTITY ENTTYPE OBJTYPE"), nil)
 	var profiles []string
 	// APP.* also lists APP.Q1, but APP.** only other generic profiles.
-	if prefix, lists := strings.CutSuffix(profile, "*"); !objdef.Blank(profile) && (!lists || match == "EXACT" || auth.IsGenericProfile(prefix)) {
+	prefix, lists := strings.CutSuffix(profile, "*")
+	if !objdef.Blank(profile) && (!lists || match == "EXACT" || auth.IsGenericProfile(prefix)) {
 		profiles = slices.Compact([]string{profile, foldProfile("QMGR", profile)})
 	}
 	records := x.records(objdef.ClassAuthrec, keep, profiles...)

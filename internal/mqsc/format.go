@@ -66,7 +66,7 @@ func quoteText(v string) string {
 	if v == "" {
 		return "' '"
 	}
-	return QuoteString(strings.NewReplacer("\n", " ", "\x00", " ").Replace(v))
+	return QuoteString(strings.ReplaceAll(strings.ReplaceAll(v, "\n", " "), "\x00", " "))
 }
 
 // QuoteString returns a value as a quoted MQSC string, which keeps its case.

@@ -180,11 +180,13 @@ func (subs *Subscriptions) endStart(s *pubsub.Sub, u *uow) {
 	}
 	st.dropEarly(subs.m, u)
 	for { // copies that are committed meanwhile must not overtake these
-		hidden := &uow{latched: true}
-		st.locked(func() { hidden.puts, st.hidden, st.over = st.hidden, nil, len(st.hidden) == 0 })
-		if len(hidden.puts) == 0 {
+		var puts []putRef
+		st.locked(func() { puts, st.hidden, st.over = st.hidden, nil, len(st.hidden) == 0 })
+		if len(puts) == 0 {
 			break
 		}
+		hidden := &uow{latched: true}
+		hidden.puts = puts
 		hidden.show(subs.m, subs.m.opt.Clock.Now())
 		u.cause(hidden.unlatched)
 	}

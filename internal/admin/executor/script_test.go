@@ -89,7 +89,8 @@ func newWorld(t *testing.T) *world {
 	w := &world{t: t, disk: &slowStore{Store: store.OpenMem()}}
 	w.m = qmgrtest.Start(t, qmgr.Options{Store: w.disk, Clock: clock.NewFake(time.Unix(1e9, 0)), User: "root"},
 		"DEFINE QLOCAL(INIT)", "SET AUTHREC PROFILE('@class') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CRT)",
-		"SET AUTHREC PROFILE('A') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CHG,DLT)", "SET AUTHREC OBJTYPE(QMGR) GROUP('deputies') AUTHADD(CHG,ALTUSR)")
+		"SET AUTHREC PROFILE('A') OBJTYPE(QUEUE) GROUP('ops') AUTHADD(CHG,DLT)",
+		"SET AUTHREC OBJTYPE(QMGR) GROUP('deputies') AUTHADD(CHG,ALTUSR)")
 	for _, objType := range []string{"QUEUE", "TOPIC", "CHANNEL", "PROCESS"} {
 		qmgrtest.MustRun(t, w.m, "root", "SET AUTHREC PROFILE('**') OBJTYPE("+objType+") GROUP('deputies') AUTHADD(ALL,CRT)")
 	}
@@ -210,7 +211,8 @@ func TestCommandSeesTheOneBefore(t *testing.T) {
 		"the authority to replace": {operator, []string{"DEFINE QLOCAL(B)", "DEFINE QLOCAL(B) REPLACE DESCR('mine')"}, "AMQ8135E", "mine"},
 		"withdrawn authority": {deputy, []string{"SET AUTHREC PROFILE(B) OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
 			"DEFINE QALIAS(C) TARGET(B) DESCR('mine')"}, "AMQ8135E", "mine"},
-		"authority withdrawn by a generic profile": {deputy, []string{"SET AUTHREC PROFILE('B*') OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
+		"authority withdrawn by a generic profile": {deputy, []string{
+			"SET AUTHREC PROFILE('B*') OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)",
 			"DEFINE QALIAS(C) TARGET(B) DESCR('mine')"}, "AMQ8135E", "mine"},
 		"the authority to grant": {deputy, []string{"DELETE AUTHREC OBJTYPE(QMGR) GROUP('deputies')",
 			"SET AUTHREC PROFILE(B) OBJTYPE(QUEUE) GROUP('mine') AUTHADD(GET)"}, "AMQ8135E", "mine"},
@@ -221,7 +223,8 @@ func TestCommandSeesTheOneBefore(t *testing.T) {
 			"AMQ8135E", "mine"},
 		"authority that goes with its queue": {operator, []string{"DEFINE QLOCAL(A)", "DELETE QLOCAL(A)",
 			"DEFINE QALIAS(B) TARGET(A) DESCR('mine')"}, "AMQ8135E", "mine"},
-		"the authority of SUBUSER": {deputy, []string{"DEFINE QLOCAL(Q)", "SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('bob') AUTHADD(PUT)",
+		"the authority of SUBUSER": {deputy, []string{"DEFINE QLOCAL(Q)",
+			"SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('bob') AUTHADD(PUT)",
 			"DEFINE SUB(S) TOPICSTR('c') DEST(Q) SUBUSER('bob') USERDATA('mine')"}, "mine", "AMQ8135E"},
 		"a queue that names the process": {deputy, []string{"DEFINE QLOCAL(Q) INITQ(INIT) PROCESS(P)",
 			"SET AUTHREC PROFILE(INIT) OBJTYPE(QUEUE) GROUP('deputies') AUTHRMV(ALL)", "DEFINE PROCESS(P) APPLICID('mine')",
@@ -272,8 +275,9 @@ var (
 		"<source>": "TOPICSTR('#')|TOPICSTR('b/#')|TOPICSTR('a')|TOPICSTR('c')|TOPICSTR('c/d')|TOPICOBJ(T)",
 		"<dest>":   "DEST(A)|DEST(B)|DEST(C)|DESTCLAS(MANAGED)|DESTCLAS(MANAGED)|DEST(R) DESTQMGR(A)",
 		"<group>":  "'ops'|OPS", "<authority>": "AUTHADD(ALL)|AUTHADD(CHG)|AUTHRMV(CHG)", "<action>": "ADD|REMOVE|REMOVEALL",
-		"<refused>": "|DESCR(REFUSED)", "<subattr>": "||USERDATA(REFUSED)|REQONLY(YES)|SUBLEVEL(5)", "<profile>": "A|B|T|'A*'|'*'|'@class'|SYSTEM.BASE.TOPIC",
-		"<type>": "QUEUE|QUEUE|TOPIC", "<entity>": "GROUP('deputies')|GROUP('deputies')|PRINCIPAL('ann')|PRINCIPAL('joe')",
+		"<refused>": "|DESCR(REFUSED)", "<subattr>": "||USERDATA(REFUSED)|REQONLY(YES)|SUBLEVEL(5)",
+		"<profile>": "A|B|T|'A*'|'*'|'@class'|SYSTEM.BASE.TOPIC",
+		"<type>":    "QUEUE|QUEUE|TOPIC", "<entity>": "GROUP('deputies')|GROUP('deputies')|PRINCIPAL('ann')|PRINCIPAL('joe')",
 		"<own>":  "AUTHADD(ALL)|AUTHRMV(ALL)|AUTHADD(CRT)",
 		"<qmgr>": "AUTHOREV(ENABLED)|CONFIGEV(ENABLED)|CONFIGEV(DISABLED)|CMDEV(ENABLED)|PSMODE(DISABLED)|PSMODE(ENABLED)|DEFXMITQ(B)",
 	}
@@ -321,7 +325,8 @@ func TestLongScriptsShareSyncs(t *testing.T) {
 		"DEFINE QLOCAL(Q#)\nSET AUTHREC PROFILE(Q#) OBJTYPE(QUEUE) GROUP(APPS) AUTHADD(GET)\nDEFINE TOPIC(T#) TOPICSTR('t/#x')",
 		"DEFINE QLOCAL(Q#) REPLACE", "DEFINE SUB(S#) TOPICSTR('s') DESTCLAS(MANAGED)", "DEFINE SUB(S#) DESTCLAS(MANAGED) REPLACE",
 		"DELETE SUB(S#)\nDELETE QLOCAL(Q#)", application, application, "DEFINE QLOCAL(B#)\nDEFINE QALIAS(A#) TARGET(B#)",
-		"DEFINE CHANNEL(C#) CHLTYPE(SVRCONN) MCAUSER('app')\nSET CHLAUTH(C#) TYPE(USERMAP) CLNTUSER('Joe') USERSRC(CHANNEL)", "DELETE CHANNEL(C#)",
+		"DEFINE CHANNEL(C#) CHLTYPE(SVRCONN) MCAUSER('app')\nSET CHLAUTH(C#) TYPE(USERMAP) CLNTUSER('Joe') USERSRC(CHANNEL)",
+		"DELETE CHANNEL(C#)",
 	}
 	check := func(id auth.Identity, forms ...string) {
 		synctest.Test(t, func(t *testing.T) {

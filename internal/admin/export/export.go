@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
 
 // Options of Write.
@@ -122,11 +123,12 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 				continue
 			}
 			e.groupObjects(c, templates)
-			for _, ob := range m.List("*", c) {
-				if !o.named(ob.Name) {
-					continue
-				}
-				if d := ob.Def(); d != nil && isTemplate(d) == templates && o.sees(d) {
+			objects := slices.DeleteFunc(m.Catalog().AppendMatching(nil, c, ""), func(ob *qmgr.Object) bool {
+				return !o.named(ob.Name) || isTemplate(ob.Def()) != templates
+			})
+			catalog.SortByName(objects)
+			for _, ob := range objects {
+				if d := ob.Def(); o.sees(d) {
 					e.object(ob, d)
 				}
 			}
@@ -188,8 +190,9 @@ func (e *exporter) collectDefaults() error {
 
 // items lists the attributes to write: those that differ from base, or all when there is no base.
 func (e *exporter) items(d, base *objdef.Def) []attr.Item {
-	var out []attr.Item
-	for _, it := range statement.Attributes(d, base) {
+	all := statement.Attributes(d, base)
+	out := all[:0]
+	for _, it := range all {
 		switch {
 		case !it.Attr.Hidden && (e.o.Sees == nil || !mqsc.HoldsPassword(it.Attr) || it.Val == ""):
 			out = append(out, it)

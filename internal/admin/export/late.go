@@ -87,7 +87,7 @@ func (e *exporter) makesSubs() bool {
 	if !e.o.wants(objdef.ClassSub) {
 		return false
 	}
-	for _, o := range e.m.List("*", objdef.ClassSub) {
+	for _, o := range e.m.Catalog().AppendMatching(nil, objdef.ClassSub, "") {
 		if d := o.Def(); d != nil && d.Name != qmgr.TemplateSub && Includes(d) && e.o.named(o.Name) {
 			return true
 		}

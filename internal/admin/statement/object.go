@@ -146,7 +146,7 @@ func Base(d, template *objdef.Def) *objdef.Def {
 
 // Attributes lists the attributes that differ from base or that DEFINE requires. Without a base it lists all.
 func Attributes(d, base *objdef.Def) (items []attr.Item) {
-	need := requiredOf(d.Kind)
+	need, items := requiredOf(d.Kind), make([]attr.Item, 0, 12)
 	for i := range d.Schema.Attrs {
 		a := &d.Schema.Attrs[i]
 		same := base != nil && base.Val(i) == d.Val(i) || base == nil && (a.ZOS || objdef.NotInAll[a.Name]) && d.Val(i) == a.Default

@@ -91,7 +91,7 @@ func (d *Def) SetVal(i int, text string) {
 		}
 		before, o = d.own[:len(d.own)-len(rest)], rest
 	}
-	b := append(make([]byte, 0, len(d.own)+len(text)+6), before...)
+	b := append(make([]byte, 0, 512), before...) // on the stack
 	if text != d.Schema.Attrs[i].Default {
 		b = appendOwn(b, i, text)
 	}

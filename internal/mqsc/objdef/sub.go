@@ -22,13 +22,15 @@ type SubExtra struct {
 }
 
 func (d *Def) SubExtra() (e SubExtra) {
-	p := strings.SplitN(d.Extra, " ", 4)
-	if len(p) != 4 || p[0] != "1" {
+	version, rest, _ := strings.Cut(d.Extra, " ")
+	kind, rest, _ := strings.Cut(rest, " ")
+	expires, topic, complete := strings.Cut(rest, " ")
+	if !complete || version != "1" {
 		return e
 	}
-	e.Group, e.Shared, e.Inbox = p[1] == "g", p[1] == "s", p[1] == "m"
-	e.Expires, _ = strconv.ParseInt(p[2], 10, 64) // written by us
-	e.Topic, e.Announced = surrogates.Join(p[3]), p[3]
+	e.Group, e.Shared, e.Inbox = kind == "g", kind == "s", kind == "m"
+	e.Expires, _ = strconv.ParseInt(expires, 10, 64) // written by us
+	e.Topic, e.Announced = surrogates.Join(topic), topic
 	return e
 }
 

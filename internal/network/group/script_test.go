@@ -102,7 +102,8 @@ func TestPipedScriptEqualsSingleCommandsInAGroup(t *testing.T) {
 	}
 
 	const count = 100
-	for _, form := range []string{"DEFINE QLOCAL(Q%d)\n", "DEFINE CHANNEL(C%d) CHLTYPE(SVRCONN) MCAUSER('app')\n", "DELETE CHANNEL(C%d)\n"} {
+	forms := []string{"DEFINE QLOCAL(Q%d)\n", "DEFINE CHANNEL(C%d) CHLTYPE(SVRCONN) MCAUSER('app')\n", "DELETE CHANNEL(C%d)\n"}
+	for _, form := range forms {
 		var script strings.Builder
 		for i := range count {
 			fmt.Fprintf(&script, form, i)

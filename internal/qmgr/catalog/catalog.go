@@ -229,12 +229,17 @@ func (c *Catalog[O]) List(pattern string, classes ...objdef.Class) (list []O) {
 		if generic {
 			from := len(list)
 			list = c.AppendMatching(list, class, prefix)
-			slices.SortFunc(list[from:], func(a, b O) int { return strings.Compare(a.entry().Name, b.entry().Name) })
+			SortByName(list[from:])
 		} else if o := c.Lookup(class, pattern); o != none {
 			list = append(list, o)
 		}
 	}
 	return list
+}
+
+// SortByName sorts objects of one class.
+func SortByName[O Object](list []O) {
+	slices.SortFunc(list, func(a, b O) int { return strings.Compare(a.entry().Name, b.entry().Name) })
 }
 
 // AppendMatching appends, in no order, the objects of a class whose names begin with a prefix.
