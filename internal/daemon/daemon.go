@@ -54,7 +54,7 @@ type process struct {
 	changes   *changelog.Log
 	traces    trace.Hub
 	history   *history.History // nil if it is off
-	storeOpen atomic.Bool      // the history may ask the store for its space
+	hasStore  atomic.Bool      // the history may ask the store for its space
 
 	parsed atomic.Pointer[parsedConfig] // see currentConfig
 

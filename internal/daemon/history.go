@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 
@@ -10,33 +11,37 @@ import (
 )
 
 // openHistory precedes openStore, so that the history has what a stop discards. Its period begins in startManager, because until
-// then another instance may be active.
+// then another instance may be active. It ends when the role leaves the directory.
 func (d *daemon) openHistory(context.Context) error {
-	d.history = history.New(history.Options{Settings: d.cfg.History, Dir: filepath.Join(d.dir, history.Folder), FS: vfs.OS(), Clock: d.clk,
-		Memory: membudget.Limit(), MemoryShort: membudget.Short,
-		SpaceForPuts: d.spaceForPuts, Fence: d.multi.confirmActive,
-		Report: func(err error) { d.log.Warn().Msg(err.Error()) }})
+	o := history.Options{Settings: d.cfg.History, Dir: filepath.Join(d.dir, history.Folder), FS: vfs.OS(), Clock: d.clk,
+		Memory: membudget.Limit(), MemoryShort: membudget.Short, SpaceForPuts: d.spaceForPuts,
+		Report: func(err error) { d.log.Warn().Msg(err.Error()) }}
+	if d.multi != nil {
+		o.FS, o.Fence = vfs.Shared(d.multi.active), d.multi.active.Err
+	}
+	o.FS = cmp.Or(d.opt.historyFS, o.FS)
+	d.history = history.New(o)
 	if d.sim.Ready == nil { // in a simulation, each virtual second would cost a system call
 		d.history.Watch()
 	}
-	d.atEnd(d.history.Close)
+	if d.opt.Embedded { // no exit ends the write, and the program is about to remove the directory or to start again
+		d.atEnd(d.history.Close)
+	}
 	return nil
 }
 
-// spaceForPuts is not known until this instance is active.
+// spaceForPuts asks the accounting that refuses puts. A replica's disk counts too, because a put needs space on two instances.
 func (d *daemon) spaceForPuts() (bytes uint64, known bool) {
-	if !d.storeOpen.Load() {
+	if d.ha != nil {
+		instance := d.ha.instance.Load()
+		if instance == nil {
+			return 0, false
+		}
+		return instance.SpaceForPuts()
+	}
+	if !d.hasStore.Load() {
 		return 0, false
 	}
 	stats := d.store.Stats()
 	return stats.SpaceForPuts, stats.SpaceWarning > 0
-}
-
-// confirmActive is fenceUnlessActive with an error for an embedded queue manager, whose process goes on. m may be nil.
-func (m *multiInstance) confirmActive() error {
-	m.fenceUnlessActive()
-	if m == nil || m.active == nil {
-		return nil
-	}
-	return m.active.Err()
 }

@@ -107,7 +107,7 @@ func (m *multiInstance) Leave(context.Context) error {
 	if m.active == nil {
 		return nil
 	}
-	return errors.Join(m.watcher.Wait(), m.active.Close())
+	return errors.Join(m.watcher.Wait(), m.history.Leave(m.active.Close))
 }
 
 func (m *multiInstance) tryLock() (io.Closer, error) {

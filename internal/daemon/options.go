@@ -72,9 +72,10 @@ type Options struct {
 	// Temporary is nil unless the queue manager is one for tests.
 	Temporary *Temporary
 
-	FS       vfs.FS    // of the store; nil is the machine's
-	Log      io.Writer // JSON lines
-	LogLevel zerolog.Level
+	FS        vfs.FS    // of the store; nil is the machine's
+	historyFS vfs.FS    // likewise for the history
+	Log       io.Writer // JSON lines
+	LogLevel  zerolog.Level
 	// OpenGroup is required for a member of a queue-sharing group.
 	OpenGroup GroupOpener
 	// WithFlows, if set, is given the flow engine before the start.

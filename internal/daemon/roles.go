@@ -71,5 +71,5 @@ func (s *single) Leave(context.Context) error {
 	if s.lock == nil {
 		return nil
 	}
-	return s.lock.Close()
+	return s.history.Leave(s.lock.Close)
 }

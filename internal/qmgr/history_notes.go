@@ -348,18 +348,32 @@ func DiscardOf(reason discard.Reason, object string, md *mqi.MD) discard.Event {
 
 // HistorySource returns what the history samples.
 func HistorySource(m *Manager) history.Source {
+	eachQueue := func(visit func(*Queue)) {
+		for _, o := range m.catalog.AppendMatching(nil, ClassQueue, "") {
+			if q := o.Queue; q != nil && q.cfg.Load().deftype != "TEMPDYN" {
+				visit(q)
+			}
+		}
+	}
 	return history.Source{
 		Topics: func() int {
 			topics, _ := m.TreeCounts()
 			return topics
 		},
 		EachQueue: func(visit func(history.Activity)) {
-			for _, o := range m.catalog.AppendMatching(nil, ClassQueue, "") {
-				if q := o.Queue; q != nil && q.cfg.Load().deftype != "TEMPDYN" {
-					a := q.activity()
-					visit(history.Activity{Queue: a.Name, Depth: uint64(a.Depth), Puts: a.Puts, Gets: a.Gets})
+			eachQueue(func(q *Queue) {
+				a := q.activity()
+				visit(history.Activity{Queue: a.Name, Depth: uint64(a.Depth), Puts: a.Puts, Gets: a.Gets})
+			})
+		},
+		EachUncommitted: func(visit func(string, int)) {
+			eachQueue(func(q *Queue) {
+				count := 0
+				q.under(func() { count = q.msgs.Uncommitted() })
+				if count > 0 {
+					visit(q.obj.Name, count)
 				}
-			}
+			})
 		},
 	}
 }

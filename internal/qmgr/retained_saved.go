@@ -33,6 +33,7 @@ func closeStore(m *Manager, mode store.StopMode) error {
 		discarded, lost = retained.Save(m.opt.Store, func(head []byte) bool { return high || isFromMQTT(head) })
 	}
 	m.Discarded(discard.Event{Reason: discard.Stopped, Count: discarded, Object: RetainedQueue, Detail: "nonpersistent retained publications"})
+	m.opt.History.End() // it has the discards of the stop, and writes them while the store closes
 	err := m.opt.Store.Close(mode, func(id store.QID) bool {
 		if id != store.StashQID {
 			return m.keepNonpersistent(id)

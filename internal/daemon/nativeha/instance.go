@@ -152,6 +152,9 @@ func (i *Instance) ReadIfInSync(ctx context.Context, read func(*store.ReplicaLog
 // DiskFull reports whether this instance's own disk has no space for puts.
 func (i *Instance) DiskFull() bool { return i.node.DiskFull() }
 
+// SpaceForPuts returns the bytes that puts may still add to this instance's own disk, once it has a store.
+func (i *Instance) SpaceForPuts() (bytes uint64, known bool) { return i.node.SpaceForPuts() }
+
 // Users returns the password file of an active instance.
 func (i *Instance) Users() *Users { return i.users }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 // A snapshot is received beside the old store. If the disk cannot hold both, the instance gives the old one up under a new member id,
@@ -72,6 +73,15 @@ func (n *Node) makeSpace(ctx context.Context, size int64) error {
 	}
 	n.call(ctx, giveUp)
 	return fmt.Errorf("%w: the old data is being given up to make space", store.ErrFull)
+}
+
+// SpaceForPuts returns the bytes that puts may still add to this instance's own disk, by the report with which the leader admits them.
+func (n *Node) SpaceForPuts() (bytes uint64, known bool) {
+	own := n.space.Load()
+	if own == nil {
+		return 0, false
+	}
+	return uint64(own.Ledger().Available(space.Producer)), true
 }
 
 // maxReportWait bounds awaitSpaceReports.

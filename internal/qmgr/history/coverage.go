@@ -45,6 +45,8 @@ type Coverage struct {
 	Restricted              bool      `json:"restricted,omitempty"` // the caller sees only the queues that it may browse
 	// LossesLimitedUntil is set if the losses begin before the puts and gets. Until then, those beyond the Quota are missing.
 	LossesLimitedUntil time.Time `json:"lossesLimitedUntil,omitzero"`
+	// Uncommitted is known only to a running queue manager.
+	Uncommitted *OpenWork `json:"uncommitted,omitempty"`
 	// Notes say the above in words.
 	Notes []string `json:"notes"`
 }
@@ -303,6 +305,9 @@ func (c *Coverage) Describe(zone *time.Location) {
 				at(g.LossesFrom) + "."
 		}
 		c.Notes = append(c.Notes, note)
+	}
+	if c.Uncommitted != nil {
+		c.Notes = append(c.Notes, c.Uncommitted.note())
 	}
 	if c.Restricted {
 		c.Notes = append(c.Notes, "Only the queues that you may browse and the topics to which you may subscribe are shown.")

@@ -19,7 +19,7 @@ type Point struct {
 	Depth   uint64    `json:"depth"`   // the highest of an hour
 	Puts    uint64    `json:"puts"`
 	Gets    uint64    `json:"gets"`
-	Topics  uint64    `json:"tpcount"`
+	Topics  uint64    `json:"tpcount,omitempty"`
 }
 
 // Depths is the history of some queues' depths and rates.
@@ -128,6 +128,14 @@ func (h *History) Depths(ctx context.Context, queues map[string]bool, q Query) (
 		d.Growth = growthOf(d.Points)
 	}
 	return d, nil
+}
+
+// OmitTopics removes TPCOUNT, for a caller who may see only the queues.
+func (d *Depths) OmitTopics() {
+	for i := range d.Points {
+		d.Points[i].Topics = 0
+	}
+	d.Growth = growthOf(d.Points)
 }
 
 func (s *sample) point() Point {

@@ -7,10 +7,9 @@ package history
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -27,7 +26,6 @@ const (
 
 	writeDelay = 200 * time.Millisecond // entries gather for this long
 	heartbeat  = 10 * time.Minute       // an idle share is marked as complete this often, which shortens the gap after a crash
-	stopWait   = 300 * time.Millisecond // enough for the last writes to reach the page cache of a busy machine
 	flushWait  = 5 * time.Second        // of a reader, if a write hangs
 )
 
@@ -50,7 +48,7 @@ type Options struct {
 	MemoryShort func() bool
 	// SpaceForPuts returns the disk space that the store still offers to puts, if that is known. It may be nil.
 	SpaceForPuts func() (bytes uint64, known bool)
-	// Fence precedes each change of a file, and fails if another instance may have the directory. It may be nil.
+	// Fence precedes each change of a file, and fails if another instance may have the directory. It must not block, and may be nil.
 	Fence func() error
 	// Report is told when writes begin to fail.
 	Report func(error)
@@ -62,14 +60,17 @@ type History struct {
 	shares  [shareCount]share
 	sampler sampler
 
-	wake      chan struct{} // a buffer is no longer empty
-	hurry     chan struct{} // a buffer has enough for a write
-	flushes   chan chan heads
-	stop      chan struct{}
-	started   chan struct{}
-	stopped   chan struct{} // nil until Watch or Start
-	abandoned atomic.Bool   // Close has stopped waiting for the writer
-	failing   bool          // only the writer uses it
+	wake     chan struct{} // a buffer is no longer empty
+	hurry    chan struct{} // a buffer has enough for a write
+	flushes  chan chan heads
+	ending   chan struct{} // see End
+	stop     chan struct{} // ends the writer
+	started  chan struct{}
+	stopped  chan struct{} // nil until Watch or Start
+	endOnce  sync.Once
+	stopOnce sync.Once
+	tenure   tenure
+	failing  bool // only the writer uses it
 }
 
 // New returns a History that buffers entries until Start, or nil if the settings turn it off.
@@ -78,7 +79,7 @@ func New(o Options) *History {
 		return nil
 	}
 	h := &History{opt: o, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), flushes: make(chan chan heads),
-		started: make(chan struct{}), stop: make(chan struct{})}
+		started: make(chan struct{}), ending: make(chan struct{}), stop: make(chan struct{})}
 	size := cmp.Or(o.Size, DefaultSize)
 	sizes := [shareCount]int64{losses: size / 4, volatileLosses: size / 8, routine: size / 8 * 5, minutes: minutesSize, hours: hoursSize}
 	for i := range h.shares {
@@ -141,35 +142,7 @@ func (h *History) Watch() {
 	}
 }
 
-// Close writes the last entries. If the disk does not take them at once, it abandons them, and the writer begins no further change.
-// h may be nil.
-func (h *History) Close() error {
-	if h == nil || h.stopped == nil {
-		return nil
-	}
-	close(h.stop)
-	select {
-	case <-h.stopped:
-	case <-h.opt.Clock.After(stopWait):
-		h.abandoned.Store(true)
-	}
-	return nil
-}
-
-var errAbandoned = errors.New("the queue manager has ended")
-
-// mayChange precedes each change of a file, because another instance can have the directory once this one has ended.
-func (h *History) mayChange() (err error) {
-	if h.opt.Fence != nil && !h.abandoned.Load() {
-		err = h.opt.Fence()
-	}
-	if h.abandoned.Load() { // the fence can block
-		return errAbandoned
-	}
-	return err
-}
-
-// awaitStart watches the disk, and reports whether Start has come before Close.
+// awaitStart watches the disk, and reports whether Start has come before the stop.
 func (h *History) awaitStart(nextCheck *<-chan time.Time) bool {
 	for {
 		select {
@@ -224,9 +197,8 @@ func (h *History) run(nextCheck <-chan time.Time) {
 			for i := range h.shares {
 				h.shares[i].trim()
 			}
-		case <-h.stop:
-			h.shares[hours].addBlock(h.sampler.endHour())
-			h.write(final)
+		case <-h.ending:
+			h.runAfterEnd(nextCheck)
 			return
 		}
 	}
@@ -252,6 +224,7 @@ type heads [shareCount]header
 
 // write empties the buffers into the files.
 func (h *History) write(why occasion) (next heads) {
+	defer h.tenure.changed()
 	space, failure := h.makeWay()
 	for i := range h.shares {
 		s := &h.shares[i]
@@ -273,7 +246,7 @@ func (h *History) write(why occasion) (next heads) {
 		next[i] = s.next
 		next[i].to = max(now, s.next.from)
 	}
-	if failure != nil && !h.failing && !h.abandoned.Load() {
+	if failure != nil && !h.failing && !isClosed(h.ending) { // the log can be closed by then
 		h.opt.Report(fmt.Errorf("the history of messages is not written: %w", failure))
 	}
 	h.failing = failure != nil

@@ -169,10 +169,10 @@ func TestHungDiskDelaysNoCallerAndLeavesACountedGap(t *testing.T) {
 	}
 }
 
-func TestStopAbandonsAHungWriter(t *testing.T) {
+func TestStopLeavesAHungWriterTheDirectory(t *testing.T) {
 	scenario(t, func(r *rig) {
 		r.start(0)
-		hung, size := make(chan struct{}), r.size()
+		hung := make(chan struct{})
 		r.disk.hung.Store(&hung)
 		if c := r.find(Query{}).Coverage; len(c.Gaps) > 0 {
 			t.Errorf("%+v", c)
@@ -181,14 +181,62 @@ func TestStopAbandonsAHungWriter(t *testing.T) {
 		if c := r.find(Query{}).Coverage; len(c.Gaps) != 1 || c.Gaps[0].Reason != GapPending {
 			t.Errorf("while a write hangs: %+v", c)
 		}
-		before := time.Now()
-		if r.stop(); time.Since(before) > stopWait {
-			t.Errorf("the stop waited %v", time.Since(before))
+		before, atRelease := time.Now(), make(chan int64, 1)
+		r.End()
+		r.check(r.Leave(func() error { atRelease <- r.size(); return nil }))
+		if synctest.Wait(); time.Since(before) > 0 || len(atRelease) > 0 {
+			t.Errorf("the stop waited %v, and released the directory %d times", time.Since(before), len(atRelease))
 		}
 		r.disk.free.Store(0)
 		close(hung)
-		if synctest.Wait(); r.size() <= size || r.size() > size+3*headerSize {
-			t.Errorf("%d bytes became %d, but only the write in progress may end", size, r.size())
+		if synctest.Wait(); <-atRelease != r.size() {
+			t.Error("the files changed after the release of the directory")
+		}
+		if c := r.find(Query{}).Coverage; len(c.Gaps) != 1 || c.Gaps[0].Reason != GapCrash {
+			t.Errorf("after the stop: %+v", c)
+		}
+	})
+}
+
+func TestLastWriteRunsBesideTheStop(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		r.record(Put, 1, 1)
+		r.End()
+		synctest.Wait()
+		r.record(Get, 1, 1) // its commit ends while the store closes
+		synctest.Wait()
+		released := false
+		r.check(r.Leave(func() error { released = true; return nil }))
+		r.record(Put, 2, 1)
+		synctest.Wait()
+		if a := r.find(Query{}); !released || len(a.Events) != 2 || len(a.Coverage.Gaps) > 0 {
+			t.Errorf("released: %v, %+v", released, a)
+		}
+	})
+}
+
+func TestAnswerCountsOpenWorkWithinItsQueryAndAuthority(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		defer r.stop()
+		r.sampler.source.EachUncommitted = func(visit func(string, int)) {
+			for i, queue := range []string{"A1", "A2", "B1", "B2", "B3", "B4"} {
+				visit(queue, i+1)
+			}
+		}
+		for want, q := range map[string]Query{
+			"21 puts or gets on B4, B3, B2, B1, A2 and other queues.": {MsgIDs: []mqi.ID{id(1)}},
+			"3 puts or gets on A2, A1.":                               {Queue: "A*"},
+			"1 put or get on A1.":                                     {Sees: func(queue, _ string) bool { return queue == "A1" }},
+		} {
+			a, err := r.Events(r.t.Context(), q)
+			if notes := strings.Join(a.Coverage.Notes, " "); err != nil || !strings.Contains(notes, "Not committed yet: "+want) {
+				t.Errorf("got %q and %v, want %s", notes, err, want)
+			}
+		}
+		if a, err := r.Events(r.t.Context(), Query{Queue: "C"}); err != nil || a.Coverage.Uncommitted != nil {
+			t.Errorf("%+v, %v", a, err)
 		}
 	})
 }

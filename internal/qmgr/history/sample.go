@@ -25,6 +25,8 @@ type Source struct {
 	// EachQueue reports every queue that is not temporary. Its puts and gets count from the start.
 	EachQueue func(visit func(Activity))
 	Topics    func() int // TPCOUNT
+	// EachUncommitted reports every such queue that has uncommitted puts or gets.
+	EachUncommitted func(visit func(queue string, count int))
 }
 
 // Activity is a queue's depth, and a number of its puts and gets.

@@ -112,6 +112,12 @@ func (s *share) addBlock(sample *sample) {
 	s.blocks = append(s.blocks, b)
 }
 
+func (s *share) empty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.blocks) == 0
+}
+
 // take empties the buffer.
 func (s *share) take() (blocks []block) {
 	s.mu.Lock()

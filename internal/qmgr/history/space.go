@@ -75,6 +75,7 @@ func (h *History) makeWay() (diskSpace, error) {
 
 // checkSpace makes way, and returns the timer of the next check.
 func (h *History) checkSpace() <-chan time.Time {
+	defer h.tenure.changed()
 	d, _ := h.makeWay() // the next write reports an error
 	if d.free >= ampleSpace {
 		return h.opt.Clock.After(ampleInterval)
