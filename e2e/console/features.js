@@ -544,12 +544,15 @@ test('a monitoring user sees depths but no messages', async () => {
   await see(page, '[role=alert]', 'password is wrong');
   await submitLogin(page, home, 'watcher');
   await page.click('a:text("SECRET")');
-  await see(page, 'main', 'Depth 1 of', 'you need BROWSE authority');
+  await see(page, 'main', 'Depth 1 of', 'you need BROWSE authority', 'The charts of depth and rates need BROWSE authority');
+  assert.equal(await page.locator('[aria-label="Depth over time"]').count(), 0);
+  assert.doesNotMatch(await page.innerText('body'), /MQWB/);
   assert.doesNotMatch(await page.innerText('main'), /order/);
   await page.keyboard.press('3');
   await see(page, '.notice', 'The picture is incomplete');
   await page.keyboard.press('0');
   await see(page, 'section', 'Memory', 'in use');
+  await see(page, 'main', 'The charts begin when you open this page');
 });
 
 test('an expired login returns to the login page', async () => {

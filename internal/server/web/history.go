@@ -1,7 +1,6 @@
 package web
 
 import (
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -81,7 +80,7 @@ func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.historyGate.serve(w, r, func() (any, error) { return s.opt.History.Reader(r.Context()).Events(r.Context(), q) })
+	return s.historyGate.serve(w, r, func() (any, error) { return s.opt.History.Events(r.Context(), q) })
 }
 
 // getDepths serves qmgrd history --depth and the console.
@@ -94,7 +93,15 @@ func (s *Server) getDepths(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	return s.historyGate.serve(w, r, func() (any, error) { return s.opt.History.Depths(r.Context(), queues, q) })
+	id := exchange.IdentityOf(r)
+	seesTopics := id.Admin || s.opt.Manager.Access().HasQmgrAuthority(id, auth.Display)
+	return s.historyGate.serve(w, r, func() (any, error) {
+		depths, err := s.opt.History.Depths(r.Context(), queues, q)
+		if !seesTopics {
+			depths.OmitTopics()
+		}
+		return depths, err
+	})
 }
 
 // chartPoints returns the recent points with which a live chart of the console begins.
@@ -105,6 +112,15 @@ func (s *Server) chartPoints(r *http.Request, queues map[string]bool, period tim
 	return s.opt.History.Reader(r.Context()).Points(r.Context(), queues, s.opt.Clock.Now().Add(-period))
 }
 
+func (s *Server) mayBrowseAll(id auth.Identity, queues map[string]bool) bool {
+	for name := range queues {
+		if !id.Admin && !s.granted(id, access.Need{Type: "QUEUE", Name: name, Auth: auth.Browse}) {
+			return false
+		}
+	}
+	return true
+}
+
 func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	system, err := exchange.YesNoOf("system", q)
@@ -113,10 +129,11 @@ func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 	}
 	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
 	queues := query.Names(s.opt.Manager)
-	if id := exchange.IdentityOf(r); !id.Admin {
-		maps.DeleteFunc(queues, func(name string, _ bool) bool {
-			return !s.granted(id, access.Need{Type: "QUEUE", Name: name, Auth: auth.Display})
-		})
+	if !s.mayBrowseAll(exchange.IdentityOf(r), queues) { // the total of the others would not be that of the page
+		withheld := console.TrafficOf(nil)
+		withheld.Restricted = true
+		exchange.WriteJSON(w, http.StatusOK, withheld)
+		return nil
 	}
 	return s.historyGate.serve(w, r, func() (any, error) {
 		points, err := s.chartPoints(r, queues, time.Hour)

@@ -33,30 +33,62 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('clerks') AUTHADD(PUT,GET,INQ,
 	}
 	lacks(t, get(200, "clerk", "?topic=salaries")+get(200, "clerk", "?queue=PAY*"), `"op"`)
 	contains(t, get(200, "clerk", "/depth?queue=ORDERS"), `"depth":1`)
+	lacks(t, get(200, "clerk", "/depth?queue=ORDERS"), "tpcount")
+	contains(t, get(200, "chief", "/depth?queue=ORDERS"), "tpcount")
 	for _, query := range []string{"?queue=PAYROLL", "/depth?queue=PAYROLL", "/depth"} {
 		get(403, "clerk", query)
 	}
 	get(400, "clerk", "/depth?queue=PAY*")
 }
 
-func TestChartHasOnlyTheQueuesThatTheUserMayDisplay(t *testing.T) {
+func TestChartNeedsTheAuthorityToBrowseItsQueues(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
 	r.MQSC(`DEFINE QLOCAL(SHOWN) DEFPSIST(YES)
 DEFINE QLOCAL(HIDDEN) DEFPSIST(YES)
 SET AUTHREC OBJTYPE(QMGR) GROUP('viewers') AUTHADD(CONNECT,DSP)
-SET AUTHREC OBJTYPE(QUEUE) PROFILE(SHOWN) GROUP('viewers') AUTHADD(DSP)`)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(SHOWN) GROUP('viewers') AUTHADD(DSP,BROWSE)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(HIDDEN) GROUP('viewers') AUTHADD(DSP)`)
 	r.addUser("viewer", "viewers")
 	for _, queue := range []string{"SHOWN", "HIDDEN"} {
 		r.PutMessage(queue, mq.NewText("text"))
 	}
 	r.MQSC("ALTER QMGR CONNAUTH(FILE)")
 	r.Restart() // a start takes a sample
-	chart := func(queue string) string {
-		return r.send(200, r.browser(), r.request("viewer", "GET", "/qmgrd/queues/history?name="+queue, nil))
+	get := func(path string) string {
+		return r.send(200, r.browser(), r.request("viewer", "GET", "/qmgrd/queues"+path, nil))
 	}
-	contains(t, chart("SHOWN"), ",1]")
-	lacks(t, chart("HIDDEN"), ",1]")
+	for _, query := range []string{"name=SHOWN", "match=SHO"} {
+		contains(t, get("/history?"+query), ",1]")
+		lacks(t, get("/history?"+query), "restricted")
+	}
+	for _, query := range []string{"name=HIDDEN", "match=HID", ""} {
+		contains(t, get("/history?"+query), `"depth":[]`, `"restricted":true`)
+	}
+	contains(t, get("?name=HIDDEN"), `"depth":1`)
+}
+
+func TestHistorySaysThatWorkIsOpenOnTheQueuesThatTheUserMayBrowse(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "")
+	r.MQSC(`DEFINE QLOCAL(SHOWN) DEFPSIST(YES)
+DEFINE QLOCAL(HIDDEN) DEFPSIST(YES)
+SET AUTHREC OBJTYPE(QMGR) GROUP('clerks') AUTHADD(CONNECT,INQ)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(SHOWN) GROUP('clerks') AUTHADD(PUT,BROWSE)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(HIDDEN) GROUP('clerks') AUTHADD(PUT)`)
+	r.addUser("clerk", "clerks")
+	r.MQSC("ALTER QMGR CONNAUTH(FILE)\nREFRESH SECURITY")
+	c, err := r.connect(as("clerk"))
+	check(t, err)
+	defer c.Close()
+	for _, queue := range []string{"SHOWN", "HIDDEN"} {
+		check(t, c.Put1(t.Context(), queue, mq.NewText("text"), mq.PutOptions{Syncpoint: true}))
+	}
+	answer := func() string { return r.send(200, r.browser(), r.request("clerk", "GET", "/qmgrd/history", nil)) }
+	contains(t, answer(), "Not committed yet: 1 put or get on SHOWN.")
+	check(t, c.Commit(t.Context()))
+	contains(t, answer(), "put on SHOWN")
+	lacks(t, answer(), "Not committed yet")
 }
 
 func TestCreatorOfADynamicQueueDoesNotSeeAnEarlierQueueOfThatName(t *testing.T) {

@@ -11,6 +11,8 @@ type Traffic struct {
 	Depth [][2]float64 `json:"depth"`
 	Puts  [][2]float64 `json:"puts"`
 	Gets  [][2]float64 `json:"gets"`
+	// Restricted says that there are no points, because the caller may not browse one of the queues.
+	Restricted bool `json:"restricted,omitempty"`
 }
 
 // Names returns the queues that a query selects now.
@@ -24,7 +26,7 @@ func (query QueueQuery) Names(m *qmgr.Manager) map[string]bool {
 
 // TrafficOf turns points of the history into those of charts.
 func TrafficOf(points []history.Point) Traffic {
-	t := Traffic{[][2]float64{}, [][2]float64{}, [][2]float64{}}
+	t := Traffic{Depth: [][2]float64{}, Puts: [][2]float64{}, Gets: [][2]float64{}}
 	for _, p := range points {
 		at := float64(p.Time.UnixMilli())
 		if t.Depth = append(t.Depth, [2]float64{at, float64(p.Depth)}); p.Seconds > 0 {

@@ -48,10 +48,18 @@ function state(view, name, clear) {
         sizeText(q), readElsewhere(q)];
       const findings = diagnose(q, senders).map(({ tone, label, cause, remedies, manual }) =>
         h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies, helpLink({ manual })));
-      update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());
+      update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings),
+        traffic.restricted ? currentRates(q, traffic) : traffic.charts());
     };
   }));
   return element;
+}
+
+/** Takes the place of the charts. @param {import('./traffic.js').Queue} queue @param {Traffic} traffic */
+function currentRates(queue, traffic) {
+  const puts = traffic.rate(queue, 'puts'), gets = traffic.rate(queue, 'gets');
+  const rates = puts === undefined || gets === undefined ? '' : ` Messages per second: ${number(puts)} in, ${number(gets)} out.`;
+  return h('p', { class: 'muted' }, `The charts of depth and rates need BROWSE authority over this queue.${rates}`);
 }
 
 /** @param {View} view @param {string} name */

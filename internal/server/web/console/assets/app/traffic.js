@@ -1,7 +1,8 @@
 // Turns successive pages of queues into rates and charts.
 import { get } from './api.js';
 import { chart } from './chart.js';
-import { columns } from './widgets.js';
+import { h } from './dom.js';
+import { columns, stack } from './widgets.js';
 
 /**
  * @typedef {{name: string, description: string, depth: number, maxDepth: number, uncommitted: number, oldestAge: number,
@@ -22,13 +23,16 @@ export class Traffic {
   #earlier = new Map();
   #seconds = 1;
   #hasHistory = false;
+  /** The user may not browse one of the queues, and so has no history of them. */
+  restricted = false;
 
   /** Starts the charts with the queue manager's history, once. @param {import('./api.js').Query} query */
   async loadHistory(query) {
     if (this.#hasHistory) return;
-    const points = await get('qmgrd/queues/history', query);
+    const { restricted = false, ...points } = await get('qmgrd/queues/history', query);
     if (!this.#hasHistory) this.#points = points;
     this.#hasHistory = true;
+    this.restricted = restricted;
   }
 
   /** @param {QueuePage} page */
@@ -54,8 +58,10 @@ export class Traffic {
 
   charts() {
     const { depth, puts, gets } = this.#points;
-    return columns(
+    const charts = columns(
       chart('Depth', { label: 'queued', tone: 'accent', points: depth }),
       chart('Messages per second', { label: 'in', tone: 'accent', points: puts }, { label: 'out', tone: 'good', points: gets }));
+    if (!this.restricted) return charts;
+    return stack(charts, h('p', { class: 'muted' }, 'The charts begin when you open this page. Their history needs BROWSE authority over all of these queues.'));
   }
 }
