@@ -203,6 +203,9 @@ func load(m *Manager) error {
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
 	}
 	markers, err := m.subs.readMarkers()
+	if err == nil {
+		err = m.subs.loadClears()
+	}
 	if err != nil {
 		m.cancel()
 		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)

@@ -68,6 +68,7 @@ func (subs *Subscriptions) restoreBehind(stored map[string]uint64) {
 		_ = subs.m.SubmitState(stale...).Wait(context.Background()) // the next start tries again
 	}
 	subs.saveBehind(c.all(), nil) // before a lower number is used again
+	subs.renumberClears(stored)
 }
 
 // trackPrepared assumes that the subscription's queue has refused the retained publications that an earlier run has prepared.

@@ -11,7 +11,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -31,7 +30,10 @@ type catchUp struct {
 	budget missed.Budget
 	added  chan struct{}
 
-	saving  invariants.Turn         // guards markers, and is held while they are submitted
+	clears       missed.Clears
+	deadLettered atomic.Bool // the copy of a retained publication has been, in this run or an earlier one
+
+	saving  invariants.Turn         // guards markers, and is held while they or clears are submitted
 	markers map[string]behindMarker // by behindSub.key
 
 	mu   invariants.Ranked[invariants.Leaf]
@@ -52,9 +54,10 @@ type behindSub struct {
 	walk       *unlistedWalk
 }
 
-// unlistedWalk searches the subscription's retained publications for those with the numbers that missed.Topics could not list.
+// unlistedWalk searches the subscription's retained publications and clears for those with the numbers that missed.Topics could not list.
 type unlistedWalk struct {
 	from, upTo uint64
+	cleared    []string // topics that are still to be listed
 	page       pubsub.Page
 }
 
@@ -232,21 +235,24 @@ func (subs *Subscriptions) putCurrentValues(u *uow, s *pubsub.Sub, ready []misse
 // currentValue returns the publication that a subscription still needs on a topic, or nil.
 func (subs *Subscriptions) currentValue(r missed.Ready) *publication {
 	if r.Clear != nil {
-		head, _ := msghead.Decode(r.Clear) // noteFate has encoded it
-		p := newPublication(subs.m, r.Topic, head, nil)
-		p.clears = true
-		return p
+		return subs.emptyPublication(r.Topic, r.Clear)
 	}
 	var value retain.Message
 	err := subs.retain.ReadCurrent(&pubsub.RetainedAt{Topic: r.Topic}, &value)
 	if err != nil {
 		subs.m.opt.Log.Error().Err(err).Str("topic", r.Topic).Msg("retained publications not readable")
-	}
-	if err != nil || !value.Found || r.Last.Supersedes(missed.StampOf(value.Head.MD, value.Body)) {
 		return nil
 	}
-	p := newPublication(subs.m, r.Topic, &value.Head, value.Body)
-	p.opts, p.retained = mqi.MQPMO_RETAIN, true
+	var p *publication
+	if value.Found {
+		p = newPublication(subs.m, r.Topic, &value.Head, value.Body)
+		p.opts, p.retained = mqi.MQPMO_RETAIN, true
+	} else if last, cleared := subs.catchUp.clears.Of(r.Topic); cleared && !r.Refused {
+		p = subs.emptyPublication(r.Topic, last.Head)
+	}
+	if p == nil || r.Last.Supersedes(missed.StampOf(p.head.MD, p.body)) {
+		return nil
+	}
 	return p
 }
 
@@ -257,9 +263,18 @@ func (subs *Subscriptions) listNextPage(b *behindSub) bool {
 		if !found {
 			return false
 		}
-		b.walk = &unlistedWalk{from: from, upTo: subs.retain.Last()}
+		b.walk = &unlistedWalk{from: from, upTo: subs.retain.Last(), cleared: subs.clearedTopics(b.sub.Filter(), from)}
 	}
 	w := b.walk
+	if n := min(len(w.cleared), maxPage); n > 0 {
+		for _, topic := range w.cleared[:n] {
+			if _, replaced := subs.tree.RetainedRefOf(topic); !replaced { // otherwise a page lists it
+				b.Add(topic)
+			}
+		}
+		w.cleared = w.cleared[n:]
+		return true
+	}
 	var found []pubsub.RetainedAt
 	w.page.Limit = maxPage
 	found, w.page = subs.tree.RetainedForSub(b.sub.Filter(), w.page)

@@ -9,8 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -53,6 +55,25 @@ func (r till) expect(want string) {
 	h := openFor(r.t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
 	defer r.close(r.c, h, 0)
 	if got := r.all(r.c, h); got != want {
+		r.t.Fatalf("the subscriber got %q, want %q", got, want)
+	}
+}
+
+// expectBodies is expect for a subscriber that gets empty publications.
+func (r till) expectBodies(want ...string) {
+	r.t.Helper()
+	r.m.subs.catchUpAll()
+	h := openFor(r.t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
+	defer r.close(r.c, h, 0)
+	var got []string
+	for range r.m.Lookup(ClassQueue, "TILL").Queue.depth() {
+		msg, err := mover.Get(bg, r.c, h, mover.Request{})
+		wantRC(r.t, err, 0)
+		_, data, _ := mqi.SplitProps(&msg.MD, msg.Data, false)
+		got = append(got, string(data))
+	}
+	wantRC(r.t, r.c.Commit(bg), 0)
+	if !slices.Equal(got, want) {
 		r.t.Fatalf("the subscriber got %q, want %q", got, want)
 	}
 }
@@ -345,6 +366,173 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { story(t).expectCaughtUp() })
 	}
+}
+
+func TestSubscriberEndsOnTheClearOfAnMQTTClient(t *testing.T) {
+	const clearTopic = "CLEAR TOPICSTR('p/a') CLTRTYPE(RETAINED)"
+	// deadLettered leaves the value 5 on the dead-letter queue, and a subscriber that has caught up.
+	deadLettered := func(t *testing.T) till {
+		r := newTill(t, "ALTER QMGR DEADQ(DLQ)")
+		r.retain("p/a", "1 2 3 4 5", persistent)
+		r.expect("1 2 3 4")
+		r.expect("5")
+		r.expectCaughtUp()
+		return r
+	}
+	missedClear := func(t *testing.T, commands ...string) till {
+		r := newTill(t, commands...)
+		r.retain("p/a", "1 2 3 4", persistent)
+		r.clearAsMQTT("p/a")
+		return r
+	}
+	stories := map[string]func(*testing.T) till{
+		"a retry": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.clearAsMQTT("p/a")
+			r.expectBodies("")
+			r.retry(1, "TILL")
+			r.expectBodies("5")
+			r.expectBodies("")
+			return r
+		},
+		"a retry that commits after the clear": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.beginRetry(1, "TILL")
+			r.clearAsMQTT("p/a")
+			wantRC(t, r.c.Commit(bg), 0)
+			r.expectBodies("5", "")
+			r.expectBodies("") // a waiting subscriber would have had the first one before the 5
+			return r
+		},
+		"a retry that ends with the clear": func(t *testing.T) till {
+			r := newTill(t, "ALTER QMGR DEADQ(DLQ)")
+			r.retain("p/a", "1 2 3 4 5")
+			r.clearAsMQTT("p/a")
+			r.expect("1 2 3 4")
+			r.expectBodies("")
+			r.retry(2, "TILL")
+			r.expectBodies("5", "")
+			r.expectBodies()
+			return r
+		},
+		"a retry of a later publication": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.ok("CLEAR QLOCAL(DLQ)")
+			r.clearAsMQTT("p/a")
+			r.clk.Advance(time.Second)
+			for _, value := range []string{"6", "7", "8", "9"} {
+				r.pub("p/a", value, 0)
+			}
+			r.expectBodies("", "6", "7", "8")
+			r.retry(1, "TILL")
+			r.expectBodies("9")
+			r.expectBodies()
+			return r
+		},
+		"a retry after a new value": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.clearAsMQTT("p/a")
+			r.retain("p/a", "6")
+			r.retry(1, "TILL")
+			r.expectBodies("", "6", "5")
+			r.expectBodies("6")
+			return r
+		},
+		"a retry after CLEAR TOPICSTR": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.ok(clearTopic)
+			r.retry(1, "TILL")
+			r.expectBodies("5")
+			r.expectBodies()
+			return r
+		},
+		"a missed value that CLEAR TOPICSTR has removed": func(t *testing.T) till {
+			r := deadLettered(t)
+			r.clearAsMQTT("p/a")
+			r.retain("p/a", "6 7 8 9")
+			r.ok(clearTopic)
+			r.expectBodies("", "6", "7", "8")
+			r.expectBodies()
+			return r
+		},
+	}
+	for name, mode := range map[string]store.StopMode{"restart": store.Immediate, "crash": store.Preempt} {
+		restart := func(r till) {
+			r.check(r.m.SubmitState(StateEntry{Table: store.TableMeta, Key: []byte("flush")}).Wait(bg)) // the writes before it are durable
+			r.restart(mode)
+		}
+		stories["a "+name+" before the clear, and one before the retry"] = func(t *testing.T) till {
+			r := deadLettered(t)
+			restart(r)
+			r.clearAsMQTT("p/a")
+			r.expectBodies("")
+			restart(r)
+			r.retry(1, "TILL")
+			r.expectBodies("5")
+			r.expectBodies("")
+			return r
+		}
+		stories["a "+name+" after the retry"] = func(t *testing.T) till {
+			r := deadLettered(t)
+			r.clearAsMQTT("p/a")
+			r.expectBodies("")
+			restart(r)
+			r.retry(1, "TILL")
+			restart(r)
+			r.expectBodies("5", "")
+			return r
+		}
+		stories["a "+name+" after a missed clear"] = func(t *testing.T) till {
+			r := missedClear(t)
+			restart(r)
+			restart(r)
+			r.expect("1 2 3 4")
+			r.expectBodies("")
+			return r
+		}
+		stories["a "+name+" after a missed clear and a new value"] = func(t *testing.T) till {
+			r := missedClear(t, "ALTER QMGR DEADQ(DLQ)")
+			r.retain("p/a", "5", persistent)
+			restart(r)
+			r.expect("1 2 3 4")
+			r.expectBodies("5")
+			return r
+		}
+		stories["a "+name+" after CLEAR TOPICSTR has removed that value"] = func(t *testing.T) till {
+			r := missedClear(t)
+			r.expect("1 2 3 4")
+			r.retain("p/a", "5", persistent)
+			r.ok(clearTopic)
+			restart(r)
+			r.expectBodies("5")
+			r.expectBodies()
+			return r
+		}
+		stories["a "+name+" after a clear that has arrived"] = func(t *testing.T) till {
+			r := missedClear(t, "ALTER QMGR DEADQ(DLQ)")
+			r.expect("1 2 3 4")
+			r.expectBodies("")
+			r.expectCaughtUp()
+			restart(r)
+			r.retain("p/b", "1 2 3 4 5", persistent)
+			restart(r)
+			r.expect("1 2 3 4")
+			r.expectBodies("5")
+			return r
+		}
+	}
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) { story(t).expectCaughtUp() })
+	}
+}
+
+func FuzzStoredClear(f *testing.F) {
+	f.Add(clearEntry("p/a", missed.Clear{Number: 7, Head: msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})}).Value)
+	f.Fuzz(func(t *testing.T, value []byte) {
+		if last, valid := decodeClear(value); valid && !slices.Equal(clearEntry(last.Topic, last).Value, value) {
+			t.Errorf("%x reads as %+v", value, last)
+		}
+	})
 }
 
 func TestSubscriberCatchesUpWithMoreTopicsThanAreListed(t *testing.T) {

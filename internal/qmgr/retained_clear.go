@@ -20,6 +20,7 @@ func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
 }
 
 func (subs *Subscriptions) clearRetainedBy(f *pubsub.Filter, removeBodies func(*pubsub.Filter) error) error {
+	subs.forgetReplacedClears(f)
 	if !subs.versioned() {
 		return removeBodies(f)
 	}
@@ -92,6 +93,7 @@ func (subs *Subscriptions) MayClearGlobally(topics []string) *pubsub.Error {
 // It commits in parts.
 func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, topics []string) error {
 	m := subs.m
+	subs.forgetReplacedClears(f)
 	if !subs.versioned() {
 		return subs.removeBodies(f)
 	}

@@ -50,12 +50,19 @@ func (subs *Subscriptions) fallBehind(s *pubsub.Sub, topic string) *missed.Copy 
 // noteFate follows the put of a copy. tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
 func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
 	if result == copyQueued || result == copyHandedOff {
+		if p.clears && c.m.subs.catchUp.deadLettered.Load() && getsRetained(s) && c.tracksCopies() {
+			c.keepClear(p)
+		}
 		return
 	}
 	lost := result == copyDiscarded || result == copyDeadLettered
 	mayFitLater := refusal == 0 || mover.Classify(refusal) != mover.Refused
 	setsValue := p.retained || p.clears || p.opts&mqi.MQPMO_RETAIN != 0
-	if !lost || !mayFitLater || !setsValue || !getsRetained(s) || !c.tracksCopies() {
+	concerned := setsValue && getsRetained(s) && c.tracksCopies()
+	if concerned && result == copyDeadLettered {
+		c.noteDeadLetteredValue()
+	}
+	if !lost || !mayFitLater || !concerned {
 		if tracked != nil {
 			tracked.Withdraw()
 		}
@@ -69,10 +76,11 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 		number = c.m.subs.retain.Last() + 1
 	}
 	tracked.Refused(number)
+	if p.clears {
+		tracked.Clears(c.keepClear(p))
+	}
 	switch b := s.Owner.(*subState).behind.Load(); {
-	case p.clears:
-		tracked.Clears(msghead.Encode(p.head))
-	case b == nil, !p.persistent(): // the subscription has ended, or a crash would take the value too
+	case b == nil, !p.persistent() && !p.clears: // the subscription has ended, or a crash would take the value too
 	case c.writing:
 		b.markBehindInUnit(c.u)
 	default:
@@ -81,15 +89,20 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 }
 
 // trackRetriedCopy precedes an application's put on a local queue. If the message is a subscriber's copy that this queue manager has made
-// for that queue, it may have been replaced by now. The caller must add the results to its unit of work, or withdraw them.
+// for that queue, it may have been replaced or cleared by now.
+// The caller must add the results to its unit of work, or withdraw them.
 func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body []byte) []*missed.Copy {
 	md := &head.MD
-	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 ||
+	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 && subs.catchUp.clears.Empty() ||
 		md.PutApplName != mqi.Cut(subs.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH) {
 		return nil
 	}
 	topic := topicOfCopy(head, body)
 	current, found := subs.tree.RetainedRefOf(topic)
+	number := retain.Number(current)
+	if !found && !subs.catchUp.clears.Empty() {
+		number, found = subs.renewClear(topic, missed.StampOf(*md, body))
+	}
 	if !found {
 		return nil
 	}
@@ -101,10 +114,10 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 		}
 		if t, rc := subs.previewDestination(cfg, body); rc == 0 && t.q == q {
 			tracked := subs.fallBehind(s, topic)
-			tracked.Retried(retain.Number(current), missed.StampOf(*md, body))
+			tracked.Retried(number, missed.StampOf(*md, body))
 			copies = append(copies, tracked)
 			if b := s.Owner.(*subState).behind.Load(); b != nil {
-				subs.markBehind(b, retain.Number(current))
+				subs.markBehind(b, number)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // MaxBytes bounds the memory of all subscriptions' due topics. Beyond it, a subscription remembers only a number, and later gets every
-// retained publication from that number on.
+// retained publication and clear from that number on. It also bounds Clears.
 const MaxBytes = 4 << 20
 
 // entryBytes is about what a topic takes beside its text.
@@ -69,6 +69,7 @@ type topic struct {
 	due      bool   // it counts in the budget
 	last     Stamp  // of the last copy on the queue, if that was a retried dead letter
 	clear    []byte // see Ready. It counts in the budget
+	refused  bool   // see Ready
 }
 
 // New returns the state of a subscription that has missed nothing yet.
@@ -117,7 +118,7 @@ func (c *Copy) Refused(number uint64) { c.leavesDue, c.number = true, number }
 // place, so Ready has its header.
 func (c *Copy) Clears(head []byte) { c.clear = head }
 
-// Retried notes that the copy is an earlier one that comes again. number is that of the topic's retained publication.
+// Retried notes that the copy is an earlier one that comes again. number is that of the topic's retained publication or clear.
 func (c *Copy) Retried(number uint64, stamp Stamp) {
 	c.Refused(number)
 	c.last = stamp
@@ -144,6 +145,7 @@ func (c *Copy) Settle(committed bool) {
 		if c.order < e.decided { // the subscriber may have had either one last
 			e.last, clearing = Stamp{}, nil
 		}
+		e.refused = c.last == Stamp{} && c.order > e.decided
 		e.decided = max(e.decided, c.order)
 		t.retried = t.retried || c.last != Stamp{}
 		due := c.leavesDue
@@ -191,6 +193,8 @@ type Ready struct {
 	Topic string
 	Last  Stamp  // zero unless the last copy on the queue was a retried one
 	Clear []byte // if not nil, the last publication has removed the value, and has this header and no body
+	// Refused says that the last publication was the one that the queue has refused, so no earlier clear can take its place.
+	Refused bool
 }
 
 // Send passes up to n ready topics to send, unless there are none. send returns how many of them, from the first on, need nothing more.
@@ -222,7 +226,7 @@ func (t *Topics) ready(n int) (list []Ready) {
 			break
 		}
 		if e.inFlight == 0 {
-			list = append(list, Ready{name, e.last, e.clear})
+			list = append(list, Ready{name, e.last, e.clear, e.refused})
 		}
 	}
 	return list
@@ -250,7 +254,9 @@ func (t *Topics) Add(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
-		t.setDue(name, t.entry(name), true, nil)
+		e := t.entry(name)
+		e.refused = false
+		t.setDue(name, e, true, nil)
 	}
 }
 

@@ -1,0 +1,177 @@
+package qmgr
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// An MQTT client's clear leaves no retained publication from which a subscription could catch up. So its empty publication is stored if a
+// queue has refused it, or if an older value may return from the dead-letter queue. Like a marker, it is submitted before its unit of
+// work. If that is backed out, the topic still has its value, which takes precedence.
+
+// Keys in store.TableMeta. docs/format/values.md describes the values.
+const (
+	clearPrefix     = "sub-clear/"
+	deadLetteredKey = "sub-dead-lettered"
+)
+
+const clearVersion = 1
+
+// clearEntry deletes the entry of a topic if last has no header.
+func clearEntry(topic string, last missed.Clear) StateEntry {
+	sum := sha256.Sum256([]byte(topic))
+	e := StateEntry{Table: store.TableMeta, Key: append([]byte(clearPrefix), sum[:]...)}
+	if last.Head != nil {
+		e.Value = binary.BigEndian.AppendUint64([]byte{clearVersion}, last.Number)
+		e.Value = binary.BigEndian.AppendUint32(e.Value, uint32(len(topic)))
+		e.Value = append(append(e.Value, topic...), last.Head...)
+	}
+	return e
+}
+
+func decodeClear(value []byte) (last missed.Clear, valid bool) {
+	const fixed = 1 + 8 + 4
+	if len(value) < fixed || value[0] != clearVersion {
+		return last, false
+	}
+	length, rest := binary.BigEndian.Uint32(value[9:]), value[fixed:]
+	if uint64(length) > uint64(len(rest)) {
+		return last, false
+	}
+	last = missed.Clear{Topic: string(rest[:length]), Number: binary.BigEndian.Uint64(value[1:]), Head: slices.Clone(rest[length:])}
+	_, err := msghead.Decode(last.Head)
+	return last, err == nil
+}
+
+// loadClears precedes restoreBehind.
+func (subs *Subscriptions) loadClears() error {
+	c := &subs.catchUp
+	var stored []missed.Clear
+	err := subs.m.RangeState(store.TableMeta, []byte(clearPrefix), func(_, value []byte) error {
+		if last, valid := decodeClear(value); valid {
+			stored = append(stored, last)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(stored, func(a, b missed.Clear) int { return cmp.Compare(a.Number, b.Number) })
+	for _, last := range stored {
+		c.clears.Set(last)
+	}
+	c.clears.TakeChanges()
+	return subs.m.RangeState(store.TableMeta, []byte(deadLetteredKey), func(_, _ []byte) error {
+		c.deadLettered.Store(true)
+		return nil
+	})
+}
+
+// renumberClears follows the lowering of the markers, because the numbers of nonpersistent publications are used again after a start.
+// A clear below all stored markers gets 0, so that no later marker covers it.
+func (subs *Subscriptions) renumberClears(markers map[string]uint64) {
+	c, next := &subs.catchUp, subs.retain.Last()+1
+	lowest := ^uint64(0)
+	for _, first := range markers {
+		lowest = min(lowest, first)
+	}
+	for _, topic := range c.clears.Since(1) {
+		last, _ := c.clears.Of(topic)
+		if last.Number < lowest {
+			last.Number = 0
+		}
+		last.Number = min(last.Number, next)
+		c.clears.Set(last)
+	}
+	subs.saveClears()
+}
+
+// saveClears does not wait for the disk.
+func (subs *Subscriptions) saveClears() {
+	c := &subs.catchUp
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	var entries []StateEntry
+	for _, topic := range c.clears.TakeChanges() {
+		last, _ := c.clears.Of(topic)
+		entries = append(entries, clearEntry(topic, last))
+	}
+	if len(entries) > 0 {
+		subs.m.SubmitState(entries...)
+	}
+}
+
+// noteDeadLetteredValue makes the queue manager keep all later clears. A dead letter can be put aside anywhere, so that never ends.
+func (c *copier) noteDeadLetteredValue() {
+	state := &c.m.subs.catchUp
+	if state.deadLettered.Load() {
+		return
+	}
+	entry := StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{clearVersion}}
+	if c.writing { // see markBehindInUnit
+		entry.addTo(&c.u.tx)
+	} else {
+		c.m.SubmitState(entry)
+	}
+	state.deadLettered.Store(true)
+}
+
+// keepClear returns the header of the clear.
+func (c *copier) keepClear(p *publication) []byte {
+	subs, head := &c.m.subs, *p.head
+	if p.arrival != nil {
+		head.Deliver |= retain.FromPeer
+	}
+	last := missed.Clear{Topic: p.topic, Number: subs.retain.Last() + 1, Head: msghead.Encode(&head)}
+	subs.catchUp.clears.Set(last)
+	if c.writing {
+		clearEntry(p.topic, last).addTo(&c.u.tx)
+	} else {
+		subs.saveClears()
+	}
+	return last.Head
+}
+
+// renewClear precedes the retry of a copy on a topic without a value. If a clear has to follow the copy, it returns a number for it.
+func (subs *Subscriptions) renewClear(topic string, retried missed.Stamp) (number uint64, follows bool) {
+	last, found := subs.catchUp.clears.Of(topic)
+	if !found || retried.Put > missed.StampOf(subs.emptyPublication(topic, last.Head).head.MD, nil).Put {
+		return 0, false
+	}
+	last.Number = subs.retain.Last() + 1
+	subs.catchUp.clears.Set(last)
+	subs.saveClears()
+	return last.Number, true
+}
+
+// forgetReplacedClears precedes CLEAR TOPICSTR. A clear that a value has replaced must not count again when the command removes that.
+func (subs *Subscriptions) forgetReplacedClears(f *pubsub.Filter) {
+	clears := &subs.catchUp.clears
+	for _, topic := range subs.clearedTopics(f, 0) {
+		if _, replaced := subs.tree.RetainedRefOf(topic); replaced {
+			clears.Forget(topic)
+		}
+	}
+	subs.saveClears()
+}
+
+// clearedTopics returns the topics of a filter whose clears have at least a number.
+func (subs *Subscriptions) clearedTopics(f *pubsub.Filter, from uint64) []string {
+	return slices.DeleteFunc(subs.catchUp.clears.Since(from), func(topic string) bool { return !f.Match(topic) })
+}
+
+// emptyPublication takes a header that keepClear has encoded.
+func (subs *Subscriptions) emptyPublication(topic string, encoded []byte) *publication {
+	head, _ := msghead.Decode(encoded)
+	p := newPublication(subs.m, topic, head, nil)
+	p.clears = true
+	return p
+}
