@@ -536,7 +536,8 @@ test('the browser enforces CSP, and another origin cannot use the login', async 
 
 test('a monitoring user sees depths but no messages', async () => {
   qm.qmgrd('user add', ['watcher'], PASSWORD);
-  qm.mqsc(`REFRESH SECURITY\nDEFINE QLOCAL(SECRET)\nSET AUTHREC OBJTYPE(QMGR) PRINCIPAL('watcher') AUTHADD(CONNECT,DSP)`);
+  qm.mqsc(`REFRESH SECURITY\nDEFINE QLOCAL(SECRET)\nSET AUTHREC OBJTYPE(QMGR) PRINCIPAL('watcher') AUTHADD(CONNECT,DSP)
+    SET AUTHREC OBJTYPE(QUEUE) PROFILE(SECRET) PRINCIPAL('watcher') AUTHADD(DSP)`);
   qm.putOrders('SECRET', 1);
   await page.click('text=Log out');
   await see(page, 'button', 'Log in');
