@@ -35,7 +35,10 @@ func TestPutBatchGivesEachMessageItsResultAndIdentifier(t *testing.T) {
 			if !errors.Is(result, mq.Reason(mqi.MQRC_MSG_TOO_BIG_FOR_Q)) {
 				t.Errorf("the long message: %v", result)
 			}
-		} else if m, err := q.Get(ctx, mq.GetOptions{}); result != nil || err != nil || m.MsgID != messages[i].MsgID || string(m.Body) != texts[i] {
+			continue
+		}
+		m, err := q.Get(ctx, mq.GetOptions{})
+		if result != nil || err != nil || m.MsgID != messages[i].MsgID || string(m.Body) != texts[i] {
 			t.Fatalf("message %d: %v, %v, %+v", i, result, err, m)
 		}
 	}

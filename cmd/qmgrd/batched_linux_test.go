@@ -68,7 +68,8 @@ var batchedTools = []batchedTool{
 		blames: `2502.*accepted before the error: 229 messages`},
 	{name: "get connect", line: "qmgrd get QM1 FROM CONNECT", to: aStream, client: true, blames: `2218`},
 	{name: "browse connect", line: "qmgrd browse QM1 FROM CONNECT", to: aStream, copies: true, client: true, blames: `2218`},
-	{name: "put", line: "qmgrd put QM1 TO --json", from: aStream, done: "messageId", blames: `2030.*accepted before the error: 229 messages`},
+	{name: "put", line: "qmgrd put QM1 TO --json", from: aStream, done: "messageId",
+		blames: `2030.*accepted before the error: 229 messages`},
 	{name: "get", line: "qmgrd get QM1 FROM", to: aStream},
 }
 
@@ -360,7 +361,7 @@ func (b *batchRun) failingMessage() {
 // manyMessages keep a tool busy for a moment.
 func (b *batchRun) manyMessages() int {
 	if b.shared {
-		return 600
+		return 1000
 	}
 	return 4000
 }
@@ -375,14 +376,15 @@ func (b *batchRun) overtakenConsumer() {
 }
 
 func (b *batchRun) hasBegun() bool {
+	const longestUnit = 200 // CURDEPTH counts uncommitted work too
 	switch b.to {
 	case aStream:
 		info, err := os.Stat(b.outputFile())
 		return err == nil && info.Size() > 0
 	case nowhere:
-		return b.queueDepth("FROM") < b.count
+		return b.queueDepth("FROM") < b.count-longestUnit
 	}
-	return b.queueDepth("TO") > 0
+	return b.queueDepth("TO") > longestUnit
 }
 
 func (b *batchRun) queueDepth(name string) int {
@@ -442,7 +444,8 @@ func (b *batchRun) checkDoubt() {
 
 func TestPipedPutDeliversEachLineBeforeTheNext(t *testing.T) {
 	r := newBatchRig(t, batchPlace{})
-	for _, line := range []string{"qmgrd put QM1 TO", "qmgrd put QM1 TO " + r.connect, "qmgrd publish QM1 to " + r.connect, "amqsputc TO QM1"} {
+	lines := []string{"qmgrd put QM1 TO", "qmgrd put QM1 TO " + r.connect, "qmgrd publish QM1 to " + r.connect, "amqsputc TO QM1"}
+	for _, line := range lines {
 		cmd := r.command(line)
 		input, err := cmd.StdinPipe()
 		if err != nil {

@@ -37,7 +37,7 @@ func (s *Service) postDeadLetters(w http.ResponseWriter, r *http.Request) error 
 		dlq.Reporter{
 			Line: func(outcome dlq.Outcome, text string) {
 				n++
-				_ = out.Encode(api.DeadLetterAction{Text: text, Outcome: string(outcome)}) // a reader that is gone ends the request's context
+				_ = out.Encode(api.DeadLetterAction{Text: text, Outcome: string(outcome)}) // a lost reader ends the context
 			},
 			Flush: func() { _ = out.Flush() },
 		})
