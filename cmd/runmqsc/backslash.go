@@ -75,7 +75,7 @@ func shellCompletion(text string) mqsc.Completion {
 }
 
 // script runs commands, and writes their replies in IBM's layout or as tables.
-func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (mqsc.Result, error) {
+func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (res mqsc.Result, err error) {
 	o.Notes = !o.JSON && s.screen() != nil
 	if !s.f.view.on {
 		return s.door.script(ctx, in, s.out, o, s.f.wait)
@@ -83,7 +83,10 @@ func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (
 	s.hintTables()
 	tables := &tableWriter{view: &s.f.view, out: s.out, width: s.width()}
 	o.JSON = true
-	res, err := s.door.script(ctx, in, tables, o, s.f.wait)
+	err = tables.show(func(replies io.Writer) (err error) {
+		res, err = s.door.script(ctx, in, replies, o, s.f.wait)
+		return err
+	})
 	if res.Failed += tables.refused; o.Summary && err == nil {
 		mqsc.WriteSummary(s.out, res)
 	}

@@ -87,8 +87,13 @@ func TestHintNamesTheObjectInAnotherCase(t *testing.T) {
 }
 
 func TestTableOmitsColumnsThatDoNotFit(t *testing.T) {
-	lines, omitted := layOut([]string{"queue", "descr", "type"}, []map[string]string{{"queue": "漢字漢", "descr": "a long description", "type": "QLOCAL"}}, 20)
-	if want := []string{"QUEUE   TYPE", "漢字漢  QLOCAL"}; omitted != 1 || !slices.Equal(lines, want) {
+	cells := grid{}
+	for key, text := range map[string]string{"queue": "漢字漢", "descr": "a long description", "type": "QLOCAL"} {
+		cells.add(key).set(0, text)
+	}
+	each, omitted := cells.layOut([]string{"queue", "descr", "type"}, []int{0, 0}, 20)
+	lines := slices.Collect(each)
+	if want := []string{"QUEUE   TYPE", "漢字漢  QLOCAL", "漢字漢  QLOCAL"}; omitted != 1 || !slices.Equal(lines, want) {
 		t.Errorf("%q, %d omitted", lines, omitted)
 	}
 }

@@ -120,24 +120,20 @@ func wholeNumber(value any) (n int64) {
 }
 
 func listingLines(command string, keys []string, objects []map[string]any, hideSystem bool, width int) []string {
-	var rows []map[string]string
+	cells, count := grid{}, 0
 	for _, object := range objects {
-		row := map[string]string{}
+		if hideSystem && strings.HasPrefix(cellText(object[keys[0]]), "SYSTEM.") {
+			continue
+		}
 		for key, value := range object {
-			row[key] = cellText(value)
+			cells.add(key).set(count, cellText(value))
 		}
-		if !hideSystem || !strings.HasPrefix(row[keys[0]], "SYSTEM.") {
-			rows = append(rows, row)
-		}
+		count++
 	}
-	slices.SortStableFunc(rows, func(a, b map[string]string) int { return strings.Compare(a[keys[0]], b[keys[0]]) })
-	keys = append(keys[:1:1], slices.DeleteFunc(slices.Clone(keys[1:]), func(key string) bool {
-		return len(rows) > 0 && !slices.ContainsFunc(rows, func(row map[string]string) bool { return row[key] != "" })
-	})...)
-	lines, omitted := layOut(keys, rows, width)
-	if omitted > 0 && len(rows) == 1 {
-		lines, omitted = layOutOne(keys, rows[0]), 0
-	}
+	rows, names := rowNumbers(count), cells[keys[0]]
+	slices.SortStableFunc(rows, func(a, b int) int { return strings.Compare(names.text(a), names.text(b)) })
+	keys = append(keys[:1:1], slices.DeleteFunc(slices.Clone(keys[1:]), func(key string) bool { return count > 0 && cells[key].isBlank() })...)
+	lines, omitted := cells.layOut(keys, rows, width)
 	var notes []string
 	footer := fmt.Sprintf("Rows: %d", len(rows))
 	if hidden := len(objects) - len(rows); hidden > 0 {
@@ -146,7 +142,7 @@ func listingLines(command string, keys []string, objects []map[string]any, hideS
 	if omitted > 0 {
 		footer += fmt.Sprintf(", columns that do not fit: %d", omitted)
 	}
-	return slices.Concat(lines, []string{footer}, notes)
+	return slices.Concat(slices.Collect(lines), []string{footer}, notes)
 }
 
 func counted(n int, noun string) string {

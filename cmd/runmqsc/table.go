@@ -3,9 +3,9 @@ package main
 // Tables: the JSON replies of a script, shown with one row per object.
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"io"
 	"maps"
@@ -14,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"unicode"
-
-	"github.com/chzyer/readline"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -32,7 +30,7 @@ type view struct {
 
 type filter struct{ key, op, value string }
 
-// operators gives the results of compareCells that satisfy each operator.
+// operators gives the results of sortKey.compare that satisfy each operator.
 var operators = map[string][]int{"EQ": {0}, "NE": {-1, 1}, "LT": {-1}, "LE": {-1, 0}, "GT": {1}, "GE": {0, 1}, "LK": nil, "NL": nil}
 
 func (v *view) setSort(key string) {
@@ -99,8 +97,7 @@ func suitsType(a *attr.Attr, value string) bool {
 	return true
 }
 
-func (f filter) matches(row map[string]string) bool {
-	cell, has := row[f.key]
+func (f filter) matches(cell string, has bool) bool {
 	if operators[f.op] == nil {
 		return has && strings.HasPrefix(cell, strings.TrimSuffix(f.value, "*")) == (f.op == "LK")
 	}
@@ -110,57 +107,89 @@ func (f filter) matches(row map[string]string) bool {
 	if cell == "" && f.value != "" { // such as MSGAGE without monitoring, which is neither above nor below a limit
 		return has && f.op == "NE"
 	}
-	return has && slices.Contains(operators[f.op], compareCells(cell, f.value))
+	return has && slices.Contains(operators[f.op], sortKeyOf(cell).compare(sortKeyOf(f.value)))
 }
 
-// compareCells orders numbers by value, and before any text.
-func compareCells(a, b string) int {
-	x, errA := strconv.ParseInt(a, 10, 64)
-	y, errB := strconv.ParseInt(b, 10, 64)
-	switch {
-	case errA == nil && errB == nil:
-		return cmp.Compare(x, y)
-	case errA == nil:
-		return -1
-	case errB == nil:
-		return 1
+// sortKey orders numbers by value, and before any text.
+type sortKey struct {
+	isText bool
+	number int64
+	text   string
+}
+
+func sortKeyOf(cell string) sortKey {
+	if n, err := strconv.ParseInt(cell, 10, 64); err == nil {
+		return sortKey{number: n}
 	}
-	return strings.Compare(a, b)
+	return sortKey{isText: true, text: cell}
 }
 
-// tableWriter turns lines of JSON replies into tables.
+func (a sortKey) compare(b sortKey) int {
+	switch {
+	case a.isText == b.isText:
+		return cmp.Or(cmp.Compare(a.number, b.number), strings.Compare(a.text, b.text))
+	case b.isText:
+		return -1
+	}
+	return 1
+}
+
+// sortRows keeps the order of the rows that have equal cells.
+func (v *view) sortRows(r *tableReply, rows []int) {
+	by := r.cells[v.sort]
+	if by == nil {
+		return
+	}
+	keys, direction := make([]sortKey, r.rows), 1
+	for _, row := range rows {
+		keys[row] = sortKeyOf(by.text(row))
+	}
+	if v.descending {
+		direction = -1
+	}
+	slices.SortFunc(rows, func(a, b int) int { return cmp.Or(direction*keys[a].compare(keys[b]), a-b) })
+}
+
+// tableWriter turns JSON replies into tables.
 type tableWriter struct {
 	view    *view
 	out     io.Writer
 	width   int // 0 for no limit
-	partial []byte
 	refused int // replies that lack an attribute of the sort order or of a filter
 }
 
-func (w *tableWriter) Write(p []byte) (int, error) {
-	for piece := range bytes.Lines(p) {
-		if w.partial = append(w.partial, piece...); piece[len(piece)-1] != '\n' {
-			break
+// show prints the replies that script writes, each as soon as it is complete.
+func (w *tableWriter) show(script func(replies io.Writer) error) error {
+	in, replies := io.Pipe()
+	printed := make(chan error)
+	go func() {
+		err := w.printAll(in)
+		in.CloseWithError(err)
+		printed <- err
+	}()
+	err := script(replies)
+	replies.Close()
+	return cmp.Or(err, <-printed)
+}
+
+func (w *tableWriter) printAll(replies io.Reader) error {
+	in := jsontext.NewDecoder(replies, jsontext.AllowDuplicateNames(true)) // the check is expensive
+	out := bufio.NewWriterSize(w.out, 32<<10)                              // it keeps the first error for Flush
+	for {
+		reply, err := readTableReply(in)
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
 		}
-		var reply struct {
-			Command string
-			Text    []string
-			Objects []map[string]any
+		if reply.rows > 0 {
+			reply.text = slices.Insert(reply.text, 0, w.printTable(out, reply))
 		}
-		in := json.NewDecoder(bytes.NewReader(w.partial))
-		in.UseNumber()
-		if err := in.Decode(&reply); err != nil {
-			return 0, err
-		}
-		w.partial = nil
-		if len(reply.Objects) > 0 {
-			reply.Text = append(w.table(reply.Objects, reply.Command), reply.Text...)
-		}
-		if _, err := fmt.Fprintln(w.out, strings.Join(reply.Text, "\n")); err != nil {
-			return 0, err
+		fmt.Fprintln(out, strings.Join(reply.text, "\n"))
+		if err := out.Flush(); err != nil {
+			return err
 		}
 	}
-	return len(p), nil
 }
 
 // cellText formats a value. Control characters would act on the terminal, so they become blanks.
@@ -181,82 +210,44 @@ func cellText(value any) string {
 	}, fmt.Sprint(value))))
 }
 
-func (w *tableWriter) table(objects []map[string]any, display string) []string {
-	object, named := displayedBy(display)
-	v, present := w.view, map[string]bool{}
-	rows := make([]map[string]string, len(objects))
-	for i := range objects {
-		rows[i] = map[string]string{}
-		for key, value := range objects[i] {
-			rows[i][key], present[key] = cellText(value), true
-			if (value == "yes" || value == "no") && isFlag(strings.ToUpper(key)) { // JSON has only these keywords in lower case
-				rows[i][key] = strings.ToUpper(rows[i][key])
-			}
-		}
-	}
+// printTable returns the line that follows the table, or that says why there is none.
+func (w *tableWriter) printTable(out *bufio.Writer, r *tableReply) (footer string) {
+	object, named := displayedBy(r.command)
+	v, cells := w.view, r.cells
 	for _, f := range v.filters {
-		if !present[f.key] {
+		if cells[f.key] == nil {
 			w.refused++
-			return []string{fmt.Sprintf(`The reply has no %s to filter by. Clear the setting (enter \filter alone, or omit --filter), `+
-				"or display the attribute if these objects have it.", strings.ToUpper(f.key))}
+			return fmt.Sprintf(`The reply has no %s to filter by. Clear the setting (enter \filter alone, or omit --filter), `+
+				"or display the attribute if these objects have it.", strings.ToUpper(f.key))
 		}
 	}
-	keys := slices.Sorted(maps.Keys(present))
-	orderColumns(keys, append(named, v.sort), rows)
-	if name := nameKey(object, present); name != "" {
+	keys := slices.Sorted(maps.Keys(cells))
+	orderColumns(keys, append(named, v.sort), cells)
+	if name := nameKey(object, cells); name != "" {
 		keys = append([]string{name}, slices.DeleteFunc(keys, func(key string) bool { return key == name })...)
 	}
-	rows = slices.DeleteFunc(rows, func(row map[string]string) bool {
-		return v.hideSystem && strings.HasPrefix(row[keys[0]], "SYSTEM.") ||
-			slices.ContainsFunc(v.filters, func(f filter) bool { return !f.matches(row) })
+	rows := slices.DeleteFunc(rowNumbers(r.rows), func(row int) bool {
+		return v.hideSystem && strings.HasPrefix(cells[keys[0]].text(row), "SYSTEM.") ||
+			slices.ContainsFunc(v.filters, func(f filter) bool { return !f.matches(cells[f.key].cell(row)) })
 	})
-	slices.SortStableFunc(rows, func(a, b map[string]string) int {
-		if v.descending {
-			a, b = b, a
-		}
-		return compareCells(a[v.sort], b[v.sort])
-	})
-	lines, omitted := layOut(keys, rows, w.width)
-	if omitted > 0 && len(rows) == 1 {
-		lines, omitted = layOutOne(keys, rows[0]), 0
+	v.sortRows(r, rows)
+	lines, omitted := cells.layOut(keys, rows, w.width)
+	for line := range lines {
+		out.WriteString(line)
+		out.WriteByte('\n')
 	}
-	footer := fmt.Sprintf("Rows: %d", len(rows))
-	if v.sort != "" && !present[v.sort] {
+	footer = fmt.Sprintf("Rows: %d", len(rows))
+	if v.sort != "" && cells[v.sort] == nil {
 		footer += ", unsorted: the reply has no " + strings.ToUpper(v.sort)
 		if !v.optionalSort {
 			w.refused++
 		}
 	}
-	if hidden := len(objects) - len(rows); hidden > 0 {
+	if hidden := r.rows - len(rows); hidden > 0 {
 		footer += fmt.Sprintf(", hidden: %d", hidden)
 	}
 	if omitted > 0 {
 		footer += fmt.Sprintf(", columns that do not fit: %d", omitted)
 	}
-	return append(lines, footer)
-}
-
-// layOut aligns the columns. It omits those that exceed the width, except the first, and never shortens a value.
-func layOut(keys []string, rows []map[string]string, width int) (lines []string, omitted int) {
-	cellWidth := func(text string) int { return readline.Runes{}.WidthAll([]rune(text)) }
-	lines = make([]string, len(rows)+1)
-	used := 0
-	for _, key := range keys {
-		cells, widest := []string{strings.ToUpper(key)}, len(key)
-		for _, row := range rows {
-			cells, widest = append(cells, row[key]), max(widest, cellWidth(row[key]))
-		}
-		if width > 0 && used > 0 && used+widest > width {
-			omitted++
-			continue
-		}
-		used += widest + 2
-		for i, cell := range cells {
-			lines[i] += cell + strings.Repeat(" ", widest+2-cellWidth(cell))
-		}
-	}
-	for i := range lines {
-		lines[i] = strings.TrimRight(lines[i], " ")
-	}
-	return lines, omitted
+	return footer
 }

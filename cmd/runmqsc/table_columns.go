@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -22,9 +21,9 @@ var nameKeys = map[string]string{
 }
 
 // nameKey returns the attribute that names the rows of a DISPLAY command, or "".
-func nameKey(object string, present map[string]bool) string {
+func nameKey(object string, cells grid) string {
 	for key := range strings.FieldsSeq(cmp.Or(nameKeys[object], strings.ToLower(object))) {
-		if present[key] {
+		if cells[key] != nil {
 			return key
 		}
 	}
@@ -49,12 +48,11 @@ func displayedBy(text string) (object string, named []string) {
 }
 
 // orderColumns puts the named keys first, then the useful ones, and those that are blank in every row last.
-func orderColumns(keys, named []string, rows []map[string]string) {
+func orderColumns(keys, named []string, cells grid) {
 	preferred, rank := slices.Concat(named, usefulKeys), map[string]int{}
 	for _, key := range keys {
-		blank := !slices.ContainsFunc(rows, func(row map[string]string) bool { return row[key] != "" })
 		switch i := slices.Index(preferred, key); {
-		case blank && !slices.Contains(named, key):
+		case cells[key].isBlank() && !slices.Contains(named, key):
 			rank[key] = len(preferred) + 1
 		case i < 0:
 			rank[key] = len(preferred)
@@ -63,13 +61,4 @@ func orderColumns(keys, named []string, rows []map[string]string) {
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b string) int { return rank[a] - rank[b] })
-}
-
-// layOutOne shows an object with one attribute on each line.
-func layOutOne(keys []string, row map[string]string) (lines []string) {
-	widest := len(slices.MaxFunc(keys, func(a, b string) int { return len(a) - len(b) }))
-	for _, key := range keys {
-		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%-*s  %s", widest, strings.ToUpper(key), row[key])))
-	}
-	return lines
 }

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"encoding/json/jsontext"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
@@ -38,7 +41,10 @@ func TestNarrowTablesKeepTheAnswer(t *testing.T) {
 		"dis ql(Q1)":     `(?s)^QUEUE +Q1\nCURDEPTH +0\n.*\nTRIGTYPE .*Rows: 1\n`,
 	} {
 		var out strings.Builder
-		_, err := s.door.script(t.Context(), strings.NewReader(display), &tableWriter{view: &view{}, out: &out, width: 80}, mqsc.RunOptions{JSON: true}, 0)
+		err := (&tableWriter{view: &view{}, out: &out, width: 80}).show(func(replies io.Writer) error {
+			_, err := s.door.script(t.Context(), strings.NewReader(display), replies, mqsc.RunOptions{JSON: true}, 0)
+			return err
+		})
 		if err != nil || !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("%s: %v\n%s", display, err, &out)
 		}
@@ -70,5 +76,49 @@ func TestTablesBeginWithTheNameOfTheirObject(t *testing.T) {
 	}
 	if _, out, _ := call("DISPLAY TOPIC(*) ALL", "--data", n.DataDir, "--hide-system"); !strings.Contains(out, "Rows: 1, hidden: ") {
 		t.Errorf("the SYSTEM topics are not hidden:\n%s", out)
+	}
+}
+
+func TestTableOfRowsWithDifferentAttributes(t *testing.T) {
+	const reply = `{"command":"DISPLAY QUEUE(*)","text":["done"],"objects":[{"queue":"A","target":"x"},{"curdepth":10,"queue":"B"},` +
+		`{"curdepth":9,"queue":"C"},{"queue":"D","target":"x"},{"curdepth":9,"names":["a","b"],"queue":"E"}]}` + "\n"
+	for _, c := range []struct {
+		view view
+		want string
+	}{
+		{view{sort: "curdepth", descending: true}, "QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nB      10\nC      9\n" +
+			"E      9                 a,b\nRows: 5\ndone\n"},
+		{view{filters: []filter{{"target", "NE", "y"}}}, "QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nRows: 2, hidden: 3\ndone\n"},
+	} {
+		var out strings.Builder
+		err := (&tableWriter{view: &c.view, out: &out}).show(func(replies io.Writer) error {
+			_, err := io.Copy(replies, iotest.OneByteReader(strings.NewReader(reply+reply)))
+			return err
+		})
+		if err != nil || out.String() != c.want+c.want {
+			t.Errorf("%v\n%s", err, &out)
+		}
+	}
+}
+
+func TestTableOfATruncatedReplyIsAnError(t *testing.T) {
+	const reply = `{"command":"DISPLAY QUEUE(*)","text":[],"objects":[{"queue":"A"},{"queue":"B"}]}`
+	for length := 1; length < len(reply); length++ {
+		var out strings.Builder
+		err := (&tableWriter{view: &view{}, out: &out}).show(func(replies io.Writer) error {
+			_, err := io.WriteString(replies, reply[:length])
+			return err
+		})
+		if err == nil || out.Len() > 0 {
+			t.Errorf("%s: %v\n%s", reply[:length], err, &out)
+		}
+	}
+}
+
+func TestRepeatedCellsAreStoredOnce(t *testing.T) {
+	objects := strings.Repeat(`,{"maxdepth":5000,"put":"ENABLED"}`, 1000)[1:]
+	r, err := readTableReply(jsontext.NewDecoder(strings.NewReader(`{"objects":[` + objects + `]}`)))
+	if err != nil || r.rows != 1000 || len(r.cells["maxdepth"].runs) != 1 || len(r.cells["put"].runs) != 1 {
+		t.Errorf("%d rows: %v", r.rows, err)
 	}
 }

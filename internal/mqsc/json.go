@@ -240,32 +240,30 @@ func jsonValue(it *attr.Item) any {
 	return it.Val
 }
 
-// jsonLine is what runmqsc --json prints for one command.
+// jsonLine is what runmqsc --json prints for one command, apart from the objects.
 type jsonLine struct {
-	Line    int              `json:"line"`
-	Command string           `json:"command"`
-	CC      int32            `json:"completionCode"`
-	RC      int32            `json:"reasonCode"`
-	Text    []string         `json:"text"`
-	Objects []map[string]any `json:"objects,omitempty"`
+	Line    int      `json:"line"`
+	Command string   `json:"command"`
+	CC      int32    `json:"completionCode"`
+	RC      int32    `json:"reasonCode"`
+	Text    []string `json:"text"`
 }
 
 // reasonSyntax is the reason code of a syntax error (MQRCCF_COMMAND_FAILED).
 const reasonSyntax = 3008
 
-func jsonReply(s *Source, _ *attr.Command, r *attr.Reply) string {
+// jsonLineEnd follows the last member of a jsonLine.
+const jsonLineEnd = "}\n"
+
+// jsonReplyHead returns the line for a reply, without its objects and jsonLineEnd.
+func jsonReplyHead(s *Source, r *attr.Reply) string {
 	l := newJSONLine(s)
 	l.CC, l.RC = r.CC, r.RC
-	if r.Rows != nil {
-		for row := range r.Rows {
-			l.Objects = append(l.Objects, JSONParameters(&row))
-		}
-	}
 	for _, m := range r.Msgs {
 		l.Text = append(l.Text, messageLine(m))
 	}
 	l.Text = append(l.Text, r.Text...)
-	return l.encode()
+	return strings.TrimSuffix(l.encode(), jsonLineEnd)
 }
 
 func jsonSyntaxError(s *Source, e *SyntaxError) string {

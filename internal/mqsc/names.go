@@ -43,14 +43,16 @@ func (q NameQuery) Select(names []string) NameList {
 // writeNames writes a reply as a NameList on one line. A failed command has no names.
 func (r *runner) writeNames(reply *attr.Reply) error {
 	var names []string
-	if reply.Rows != nil {
-		for row := range reply.Rows {
-			if i := slices.IndexFunc(row.Items, func(it attr.Item) bool { return it.Key == r.o.Names.Key }); i >= 0 {
-				if value, ok := jsonValue(&row.Items[i]).(string); ok { // which masks a secret
-					names = append(names, value)
-				}
+	var cut error
+	for row := range r.whileWanted(reply.Rows, &cut) {
+		if i := slices.IndexFunc(row.Items, func(it attr.Item) bool { return it.Key == r.o.Names.Key }); i >= 0 {
+			if value, ok := jsonValue(&row.Items[i]).(string); ok { // which masks a secret
+				names = append(names, value)
 			}
 		}
+	}
+	if cut != nil {
+		return cut
 	}
 	return json.NewEncoder(r.w).Encode(r.o.Names.Select(names))
 }

@@ -4,10 +4,12 @@ package mqsc
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -212,7 +214,7 @@ func (r *runner) command(s *Source) error {
 func (r *runner) verified(s *Source, cmd *attr.Command) error {
 	reply := &attr.Reply{Msgs: cmd.NoEffect()}
 	if r.o.JSON {
-		return r.write(jsonReply(s, cmd, reply))
+		return r.write(jsonReplyHead(s, reply) + jsonLineEnd)
 	}
 	for _, m := range reply.Msgs {
 		if err := r.write(MessageLine(m, r.o.PlainIDs) + "\n"); err != nil {
@@ -302,19 +304,41 @@ func (r *runner) reply(e entry) error {
 		return r.writeNames(reply)
 	}
 	noted := r.o.Notes && reply.Note != ""
+	var cut error
+	rows := r.whileWanted(reply.Rows, &cut)
 	if r.o.JSON {
 		if noted {
 			reply.Text = append(reply.Text, reply.Note)
 		}
-		_, err := r.w.WriteString(jsonReply(e.src, e.cmd, reply))
-		return err
+		r.w.WriteString(jsonReplyHead(e.src, reply)) // r.w keeps the first error for flush
+		writeJSONRows(r.w, rows)
+		if cut == nil {
+			r.w.WriteString(jsonLineEnd)
+		}
+		return cmp.Or(cut, r.out.err)
 	}
-	writeReply(r.w, e.cmd, reply, r.o.PlainIDs) // r.w keeps the first error for flush
+	shown := *reply
+	shown.Rows = rows
+	writeReply(r.w, e.cmd, &shown, r.o.PlainIDs)
 	if noted {
-		_, err := r.w.WriteString(reply.Note + "\n")
-		return err
+		r.w.WriteString(reply.Note + "\n")
 	}
-	return nil
+	return cmp.Or(cut, r.out.err)
+}
+
+// whileWanted ends rows, which may be nil, once the context has ended or a write has failed. It sets cut to the cause.
+func (r *runner) whileWanted(rows iter.Seq[attr.Row], cut *error) iter.Seq[attr.Row] {
+	return func(yield func(attr.Row) bool) {
+		if rows == nil {
+			return
+		}
+		for row := range rows {
+			*cut = cmp.Or(r.out.err, r.ctx.Err())
+			if *cut != nil || !yield(row) {
+				return
+			}
+		}
+	}
 }
 
 // sync brings the report up to date before the input may block.
@@ -340,11 +364,13 @@ func (r *runner) flush() error {
 type dirtyWriter struct {
 	w     io.Writer
 	dirty bool
+	err   error // of the last write
 }
 
-func (d *dirtyWriter) Write(p []byte) (int, error) {
+func (d *dirtyWriter) Write(p []byte) (n int, _ error) {
 	d.dirty = true
-	return d.w.Write(p)
+	n, d.err = d.w.Write(p)
+	return n, d.err
 }
 
 func (d *dirtyWriter) flush() error {
