@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -29,7 +30,7 @@ const refreshKeys = "REFRESH SECURITY TYPE(SSL)"
 func finding(text string, fix ...string) audit.Finding { return audit.Finding{Text: text, Fix: fix} }
 
 // CheckSecurity judges the configuration of a stopped queue manager.
-func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
+func CheckSecurity(ctx context.Context, dataDir, qm string) ([]audit.Finding, error) {
 	dir, err := qmdir.Find(dataDir, qm)
 	if err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 	if in.QueueManager() == nil {
 		return nil, fmt.Errorf("the store of %s has no queue manager definition", qm)
 	}
-	return d.securityFindings(in, users), nil
+	return d.securityFindings(ctx, in, users)
 }
 
 // IssuerWarnings says which token issuers in the qm.ini of a queue manager cannot be used.
@@ -90,12 +91,12 @@ func (s *security) storedDefinitions(classes []objdef.Class) ([]*objdef.Def, err
 }
 
 // checkSecurity judges the configuration of the running queue manager.
-func (s *security) checkSecurity() []audit.Finding {
+func (s *security) checkSecurity(ctx context.Context) ([]audit.Finding, error) {
 	in := audit.Input{Definitions: s.definitions(audit.Classes...), InEffect: new(s.qm.Access().ConnAuth()), Loaded: s.qm.Access().LoadedAuthInfo()}
-	return s.securityFindings(in, s.qm.Access().Users())
+	return s.securityFindings(ctx, in, s.qm.Access().Users())
 }
 
-func (s *security) securityFindings(in audit.Input, users *auth.Users) []audit.Finding {
+func (s *security) securityFindings(ctx context.Context, in audit.Input, users *auth.Users) ([]audit.Finding, error) {
 	owner, _ := qmdir.Account()
 	accounts := map[string]auth.Account{}
 	in.Account = func(user string) auth.Account {
@@ -110,8 +111,12 @@ func (s *security) securityFindings(in audit.Input, users *auth.Users) []audit.F
 	if cfg, err := config.Read(s.dir, s.opt.containerConfig()...); err == nil {
 		issuers, trustStore = cfg.Issuers, cfg.HTTPSKeyStore
 	}
-	return slices.Concat(audit.Check(in), s.developerFindings(in.Definitions, users), s.settingFindings(in.Definitions),
-		issuerFindings(issuers), s.issuerTrustFindings(in, issuers, trustStore), s.keyFindings(in), s.missingRuleFindings())
+	findings, err := audit.Check(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(findings, s.developerFindings(in.Definitions, users), s.settingFindings(in.Definitions),
+		issuerFindings(issuers), s.issuerTrustFindings(in, issuers, trustStore), s.keyFindings(in), s.missingRuleFindings()), nil
 }
 
 // developerFindings recognizes a volume that was used with --dev by its AUTHINFO object and channels.

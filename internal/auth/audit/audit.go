@@ -2,6 +2,7 @@
 package audit
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"strings"
@@ -47,23 +48,41 @@ type Settings struct {
 
 type checker struct {
 	Input
+	ctx            context.Context
 	qmgr, authInfo *objdef.Def // the latter is nil unless CONNAUTH names a usable object
 	connAuth       auth.ConnAuth
-	rules          []auth.Rule
+	rules          *ruleIndex
 	records        []auth.Record
+	recordsOf      map[entity][]auth.Record
 	findings       []Finding
 	topicsOnly     bool // while an MQTT channel is checked, whose clients need no CONNECT
+
+	// Results that many channels share.
+	assertable   map[bool]*assertable // by topicsOnly
+	authorities  map[string]string
+	clientCases  map[clientCase]string
+	partnerCases map[partnerCase]partnerAccess
 }
 
-// Check reports who can connect without credentials, and the settings that do not protect.
-func Check(in Input) []Finding {
-	c := &checker{Input: in, qmgr: in.QueueManager()}
+// entity is a principal or a group.
+type entity struct{ kind, name string }
+
+// Check reports who can connect without credentials, and the settings that do not protect. It fails only if ctx ends.
+func Check(ctx context.Context, in Input) ([]Finding, error) {
+	c := &checker{Input: in, ctx: ctx, qmgr: in.QueueManager(), rules: newRuleIndex(), recordsOf: map[entity][]auth.Record{},
+		assertable: map[bool]*assertable{}, authorities: map[string]string{}, clientCases: map[clientCase]string{},
+		partnerCases: map[partnerCase]partnerAccess{}}
 	for _, d := range in.Definitions {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		switch class := objdef.ClassOf(d.Kind); {
 		case class == objdef.ClassChlauth && c.qmgr.Get("CHLAUTH") == "ENABLED":
-			c.rules = append(c.rules, access.RuleOf(d))
+			c.rules.add(access.RuleOf(d))
 		case class == objdef.ClassAuthrec:
-			c.records = append(c.records, access.RecordOf(d))
+			r := access.RecordOf(d)
+			holder := entity{r.EntityType, r.Entity}
+			c.records, c.recordsOf[holder] = append(c.records, r), append(c.recordsOf[holder], r)
 		case class == objdef.ClassAuthinfo && d.Name == c.qmgr.Get("CONNAUTH") && isSet(d, "CHCKCLNT"):
 			c.authInfo, c.connAuth = d, access.ConnAuthOf(d)
 		}
@@ -74,6 +93,9 @@ func Check(in Input) []Finding {
 	c.checkConnAuth()
 	c.checkCreatorGroups()
 	for _, d := range in.Definitions {
+		if ctx.Err() != nil {
+			break
+		}
 		for _, w := range Warnings(d, in.Settings) {
 			if w.Fix != nil {
 				c.findings = append(c.findings, w)
@@ -83,7 +105,7 @@ func Check(in Input) []Finding {
 			c.checkChannel(d)
 		}
 	}
-	return c.findings
+	return c.findings, ctx.Err()
 }
 
 // QueueManager returns the queue manager's own definition, or nil.
@@ -158,8 +180,8 @@ func (c *checker) requirePasswords() []string {
 func (c *checker) checkCreatorGroups() {
 	for _, group := range access.CreatorGroups(c.records) {
 		var first, later []string
-		for _, r := range c.records {
-			if r.EntityType != auth.Group || r.Entity != group || !access.IsCreatorRecord(r) {
+		for _, r := range c.recordsOf[entity{auth.Group, group}] {
+			if !access.IsCreatorRecord(r) {
 				continue
 			}
 			remove := fmt.Sprintf("DELETE AUTHREC OBJTYPE(%s) PROFILE('%s') GROUP(%s)", r.Type, r.Profile, mqsc.Quote(group, nil))

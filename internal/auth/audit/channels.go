@@ -19,39 +19,10 @@ const (
 	fullAuthority = "full administrative authority"
 )
 
-// imaginedAddress stands for whichever address a rule names.
-var imaginedAddress = netip.MustParseAddr("192.0.2.1")
+// imaginedAddressText stands for whichever address a rule names.
+const imaginedAddressText = "192.0.2.1"
 
-// origin is a place that peers can come from, with the rules that apply to them.
-type origin struct {
-	name  string
-	rules []auth.Rule
-}
-
-// origins returns one origin for each address in a channel's rules, and one for all other addresses.
-func (c *checker) origins(channel string) (list []origin) {
-	addresses := []string{"*"}
-	var rules []auth.Rule
-	for _, r := range c.rules {
-		if auth.MatchStars(r.Channel, channel) {
-			rules, addresses = append(rules, r), append(addresses, cmp.Or(r.Address, "*"))
-		}
-	}
-	for _, address := range distinct(addresses) {
-		o := origin{name: "ADDRESS(" + address + ")"}
-		for _, r := range rules {
-			switch r.Address {
-			case "", "*":
-				o.rules = append(o.rules, r)
-			case address:
-				r.Address = imaginedAddress.String()
-				o.rules = append(o.rules, r)
-			}
-		}
-		list = append(list, o)
-	}
-	return list
-}
+var imaginedAddress = netip.MustParseAddr(imaginedAddressText)
 
 func (c *checker) checkChannel(d *objdef.Def) {
 	hasExit := slices.ContainsFunc(exitKeywords, func(keyword string) bool { return isSet(d, keyword) })
@@ -85,13 +56,13 @@ func (c *checker) checkClients(d *objdef.Def) {
 		c.checkCertificateHolders(d, attempt)
 		return
 	}
-	if access := c.clientAccess(attempt); access != nil && !isSet(d, "JAASCFG") {
-		c.add(title(d)+" admits clients without credentials:"+lines(access), c.requirePasswords()...)
+	if access := c.clientAccess(attempt, true); access != "" && !isSet(d, "JAASCFG") {
+		c.add(title(d)+" admits clients without credentials:"+access, c.requirePasswords()...)
 		return
 	}
 	attempt.Given, attempt.Verify = true, func() error { return nil }
-	if access := c.clientAccess(attempt); access != nil {
-		c.add(title(d)+" lets a client with any valid password assert another user:"+lines(access), c.requirePasswords()...)
+	if access := c.clientAccess(attempt, true); access != "" {
+		c.add(title(d)+" lets a client with any valid password assert another user:"+access, c.requirePasswords()...)
 	}
 }
 
@@ -107,8 +78,8 @@ func (c *checker) checkAMQPClients(d *objdef.Def) {
 	case !needsCertificate(d) && !strings.HasPrefix(d.Name, "SYSTEM.DEF."):
 		// The client has only the user that a record for its address gives it.
 		anonymous := auth.Attempt{Query: auth.Query{Channel: d.Name, Addr: imaginedAddress}}
-		if access := c.accessOf(anonymous, func([]auth.Rule) []string { return []string{""} }); access != nil {
-			c.add(title(d)+" admits clients without credentials:"+lines(access), c.requirePasswords()...)
+		if access := c.clientAccess(anonymous, false); access != "" {
+			c.add(title(d)+" admits clients without credentials:"+access, c.requirePasswords()...)
 		}
 	}
 }
@@ -132,40 +103,13 @@ func (c *checker) admits(a auth.Auth) bool {
 
 // checkCertificateHolders reports a channel on which nothing ties a certificate to a user.
 func (c *checker) checkCertificateHolders(d *objdef.Def, attempt auth.Attempt) {
-	maps := func(r auth.Rule) bool {
-		return (r.Type == "SSLPEERMAP" || r.MCAUser != "") && auth.MatchStars(r.Channel, d.Name)
-	}
-	if attempt.MCAUser != "" || slices.ContainsFunc(c.rules, maps) {
+	if attempt.MCAUser != "" || slices.ContainsFunc(c.rules.profilesOf(d.Name), func(p *profile) bool { return p.mapsUsers }) {
 		return
 	}
-	if access := c.clientAccess(attempt); access != nil {
-		c.add(title(d)+" lets a client with an accepted certificate assert another user:"+lines(access),
+	if access := c.clientAccess(attempt, true); access != "" {
+		c.add(title(d)+" lets a client with an accepted certificate assert another user:"+access,
 			"give the channel an MCAUSER, and map certificates to other users with SSLPEERMAP records")
 	}
-}
-
-// clientAccess describes what an attempt obtains under each name that it could assert.
-func (c *checker) clientAccess(attempt auth.Attempt) []string {
-	return c.accessOf(attempt, c.assertableUsers)
-}
-
-func (c *checker) accessOf(attempt auth.Attempt, users func([]auth.Rule) []string) (access []string) {
-	accounts := auth.DirectoryFunc(c.account)
-	for _, from := range c.origins(attempt.Channel) {
-		for _, attempt.User = range users(from.rules) {
-			outcome := auth.Admit(&auth.Policy{Rules: from.rules, ConnAuth: c.connAuth}, &attempt, accounts)
-			if outcome.Refused != auth.StageNone || attempt.Given && outcome.Proven {
-				continue
-			}
-			if !outcome.Proven && c.needsPassword(outcome.User) {
-				continue
-			}
-			if authority := c.authority(outcome.Identity(attempt.Channel, accounts)); authority != "" {
-				access = append(access, fmt.Sprintf("from %s as %s, with %s", from.name, outcome.User, authority))
-			}
-		}
-	}
-	return access
 }
 
 // needsPassword reports whether the password file keeps clients from asserting a user, or every member of a group.
@@ -178,23 +122,6 @@ func (c *checker) needsPassword(user string) bool {
 	}
 	_, found := c.Users.Find(user)
 	return found || c.Users.WasDeleted(user)
-}
-
-func (c *checker) assertableUsers(rules []auth.Rule) []string {
-	users := []string{"any user"}
-	for _, r := range rules {
-		users = append(users, r.User)
-	}
-	for _, r := range c.records {
-		switch {
-		case !c.admits(r.Auths):
-		case r.EntityType == auth.Group:
-			users = append(users, memberOf+r.Entity)
-		default:
-			users = append(users, r.Entity)
-		}
-	}
-	return distinct(users)
 }
 
 func (c *checker) account(user string) auth.Account {
@@ -212,12 +139,27 @@ func (c *checker) authority(id auth.Identity) string {
 	case id.Unproven:
 		return ""
 	}
+	holders := []entity{{auth.Principal, id.User}}
+	for _, group := range distinct(id.Groups) {
+		holders = append(holders, entity{auth.Group, group})
+	}
+	holders = slices.DeleteFunc(holders, func(e entity) bool { return c.recordsOf[e] == nil })
+	key := fmt.Sprintf("%t %q", c.topicsOnly, holders)
+	if _, known := c.authorities[key]; !known {
+		c.authorities[key] = c.authorityOf(holders)
+	}
+	return c.authorities[key]
+}
+
+func (c *checker) authorityOf(holders []entity) string {
 	objects := map[auth.Auth][]string{}
 	var all auth.Auth
-	for _, r := range c.records {
-		if r.Auths != 0 && (r.EntityType == auth.Principal && r.Entity == id.User || r.EntityType == auth.Group && slices.Contains(id.Groups, r.Entity)) {
-			objects[r.Auths] = append(objects[r.Auths], fmt.Sprintf("%s(%s)", r.Type, r.Profile))
-			all |= r.Auths
+	for _, holder := range holders {
+		for _, r := range c.recordsOf[holder] {
+			if r.Auths != 0 {
+				objects[r.Auths] = append(objects[r.Auths], fmt.Sprintf("%s(%s)", r.Type, r.Profile))
+				all |= r.Auths
+			}
 		}
 	}
 	switch {
@@ -244,11 +186,44 @@ func describeGrants(objects map[auth.Auth][]string) string {
 	return strings.Join(shortened(grants), "; ")
 }
 
+// partnerCase is everything that decides what the partners of a channel obtain. Channels that agree in it are judged once.
+type partnerCase struct {
+	profiles, mcaUser                   string
+	hasTLS, needsCertificate, onlySends bool
+}
+
+// partnerAccess describes what partners obtain, and has the attributes that would prevent it.
+type partnerAccess struct {
+	text       string
+	attributes []string
+}
+
 func (c *checker) checkPartners(d *objdef.Def) {
+	profiles := c.rules.profilesOf(d.Name)
+	key := partnerCase{namesOf(profiles), strings.TrimSpace(d.Get("MCAUSER")), isSet(d, "SSLCIPH"), needsCertificate(d),
+		d.Get("CHLTYPE") == "SVR"}
+	access, known := c.partnerCases[key]
+	if !known {
+		access = c.judgePartners(d.Name, key, profiles)
+		c.partnerCases[key] = access
+	}
+	var fix []string
+	for _, attributes := range access.attributes {
+		fix = append(fix, alter(d, attributes))
+	}
+	if access.text != "" {
+		c.add(title(d)+" admits queue managers:"+access.text, fix...)
+	}
+}
+
+func (c *checker) judgePartners(channel string, p partnerCase, profiles []*profile) partnerAccess {
 	var access, fix []string
-	for _, from := range c.origins(d.Name) {
-		for _, rule := range admittingRules(d, from.rules) {
-			user := strings.TrimSpace(d.Get("MCAUSER"))
+	for _, from := range c.rules.origins(profiles) {
+		if c.ctx.Err() != nil {
+			break
+		}
+		for _, rule := range admittingRules(channel, p.hasTLS, &from) {
+			user := p.mcaUser
 			if rule.Source == "MAP" {
 				user = rule.MCAUser
 			}
@@ -256,16 +231,16 @@ func (c *checker) checkPartners(d *objdef.Def) {
 			authority := c.authority(auth.Identity{User: user, Groups: a.Groups, Admin: a.Admin || user == ""})
 			who := "without credentials"
 			if authority == fullAuthority && rule.Source != "MAP" {
-				fix = append(fix, alter(d, "MCAUSER('partner')"))
-			} else if authority == "" || needsCertificate(d) || rule.Type == "SSLPEERMAP" {
+				fix = append(fix, "MCAUSER('partner')")
+			} else if authority == "" || p.needsCertificate || rule.Type == "SSLPEERMAP" {
 				continue
 			}
-			if needsCertificate(d) || rule.Type == "SSLPEERMAP" {
+			if p.needsCertificate || rule.Type == "SSLPEERMAP" {
 				who = "with a certificate"
 			} else {
-				fix = append(fix, alter(d, anyTLS+" SSLCAUTH(REQUIRED)"))
+				fix = append(fix, anyTLS+" SSLCAUTH(REQUIRED)")
 			}
-			if d.Get("CHLTYPE") == "SVR" { // it only sends
+			if p.onlySends {
 				authority = "authority to take the messages of its transmission queue"
 			} else if user == "" {
 				authority = "authority to display everything, and to put to any queue but an initiation queue"
@@ -273,35 +248,22 @@ func (c *checker) checkPartners(d *objdef.Def) {
 			access = append(access, fmt.Sprintf("%s from %s as %s, with %s", who, from.name, cmp.Or(user, "a blank MCAUSER"), authority))
 		}
 	}
-	if access != nil {
-		c.add(title(d)+" admits queue managers:"+lines(access), distinct(fix)...)
-	}
+	return partnerAccess{excerpt{lines: access}.String(), distinct(fix)}
 }
 
 // admittingRules returns the rules by which a partner can get in. The zero Rule stands for no rule.
-func admittingRules(d *objdef.Def, rules []auth.Rule) (admitting []auth.Rule) {
+func admittingRules(channel string, hasTLS bool, from *origin) (admitting []auth.Rule) {
 	names := []string{"any queue manager"}
-	for _, r := range rules {
+	for _, r := range from.rules() {
 		if r.Type == "QMGRMAP" {
 			names = append(names, r.QMgr)
-		} else if r.Type == "SSLPEERMAP" && isSet(d, "SSLCIPH") {
+		} else if r.Type == "SSLPEERMAP" && hasTLS {
 			admitting = append(admitting, r)
 		}
 	}
 	for _, name := range names {
-		rule, _ := auth.Mapping(rules, &auth.Query{Channel: d.Name, Addr: imaginedAddress, QMgr: name})
+		rule, _ := auth.Mapping(from.rulesFor(name), &auth.Query{Channel: channel, Addr: imaginedAddress, QMgr: name})
 		admitting = append(admitting, *cmp.Or(rule, &auth.Rule{}))
 	}
 	return slices.DeleteFunc(admitting, func(r auth.Rule) bool { return r.Source == "NOACCESS" })
 }
-
-func distinct(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
-
-func shortened(list []string) []string {
-	if list = distinct(list); len(list) > maxListed {
-		list = append(list[:maxListed], fmt.Sprintf("and %d more", len(list)-maxListed))
-	}
-	return list
-}
-
-func lines(list []string) string { return "\n  " + strings.Join(shortened(list), "\n  ") }

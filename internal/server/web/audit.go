@@ -51,10 +51,13 @@ func summary(c *attr.Command) string {
 }
 
 // getSecurity serves qmgrd check --security.
-func (s *Server) getSecurity(w http.ResponseWriter, _ *http.Request) error {
+func (s *Server) getSecurity(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.SecurityFindings == nil {
 		return exchange.Refuse("MQWB9110E", "this queue manager has no security check")
 	}
-	exchange.WriteJSON(w, http.StatusOK, s.opt.SecurityFindings())
-	return nil
+	findings, err := s.opt.SecurityFindings(r.Context())
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, findings)
+	}
+	return err
 }

@@ -80,7 +80,7 @@ type Options struct {
 	// CheckLoginIssuer says why a client certificate may not name a user. If it is nil, none may.
 	CheckLoginIssuer func(*tls.ConnectionState) error
 	// SecurityFindings runs qmgrd check --security. It may be nil.
-	SecurityFindings func() []audit.Finding
+	SecurityFindings func(context.Context) ([]audit.Finding, error)
 	// ServeMQI serves the client protocol on a connection of the local socket, and returns when that ends.
 	// pid is the process to show for it.
 	ServeMQI func(conn net.Conn, peer auth.Identity, pid int)

@@ -60,7 +60,7 @@ func securityFindings(e *cli.Env, dir, qm string) (findings []audit.Finding, err
 		if err := e.ActAsOwner(dir, qm); err != nil {
 			return nil, err
 		}
-		return daemon.CheckSecurity(dir, qm)
+		return daemon.CheckSecurity(e.Ctx, dir, qm)
 	}
 	return findings, err
 }
