@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"slices"
@@ -41,7 +42,12 @@ func (m *matrix) total(metric string) (sum float64) {
 // rounded writes v with three significant digits and separators.
 func rounded(v float64) string {
 	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64)
-	s := strconv.FormatFloat(v, 'f', 0, 64)
+	return separated(int(math.RoundToEven(v)))
+}
+
+// separated writes n with a comma between its thousands.
+func separated(n int) string {
+	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]
 	}

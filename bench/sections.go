@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var sectionNames = flag.String("sections", "rates,parts,distance,disk,selectors,scaling", "with -page: the sections to measure")
+var sectionNames = flag.String("sections", "rates,parts,distance,disk,selectors,scaling,commands", "with -page: the sections to measure")
 
 // A section is a part of the performance page that can be measured and rewritten alone.
 type section struct {
@@ -25,13 +25,14 @@ var sections = map[string]section{
 	"disk":      {diskPeers, (*matrix).compareDisk, (*matrix).diskTable},
 	"selectors": {nil, (*matrix).compareSelectors, func(m *matrix) string { return m.rateTable(m.d.String()) }},
 	"scaling":   {nil, (*matrix).measureScaling, (*matrix).scalingTable},
+	"commands":  {nil, (*matrix).measureCommands, (*matrix).commandTable},
 }
 
 // checkSection finds what would otherwise fail only after the measurements.
 func checkSection(name string) error {
 	s, ok := sections[name]
 	if !ok {
-		return fmt.Errorf("no section %q: choose rates, parts, distance, disk, selectors or scaling", name)
+		return fmt.Errorf("no section %q: choose rates, parts, distance, disk, selectors, scaling or commands", name)
 	}
 	if err := allAvailable(s.peers); err != nil {
 		return err

@@ -2,13 +2,11 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -282,9 +280,7 @@ func scrapes(r *scalingRun, connections int) func() (int, error) {
 	for range connections {
 		r.connect()
 	}
-	client := http.Client{Transport: &http.Transport{DisableCompression: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", filepath.Join(r.peer.data, qmgrdName, "admin.sock"))
-	}}}
+	client := adminClient(r.peer.data)
 	return func() (int, error) {
 		reply, err := client.Get("http://localhost/metrics")
 		if err != nil {

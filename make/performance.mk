@@ -2,7 +2,7 @@
 
 BENCH_SERVERS    ?= $(BIN)/servers
 BENCH_PAGE       ?= docs/bench.md
-BENCH_SECTIONS   ?= rates,parts,distance,disk,selectors,scaling
+BENCH_SECTIONS   ?= rates,parts,distance,disk,selectors,scaling,commands
 BENCH_PAGE_FLAGS ?= -d 3s -reps 5
 BENCH_PARTS      ?= all
 
