@@ -67,9 +67,10 @@ type ClientChannel struct {
 
 // ClientChannels returns the status of the server-connection channels among the given ones, by name and start.
 func ClientChannels(m *qmgr.Manager, channels []*qmgr.Object) (list []ClientChannel) {
-	running := map[string]bool{}
+	// All instances of a channel share one copy of its name, so that comparisons do not read the memory of each connection.
+	names, running := map[string]string{}, map[string]bool{}
 	for _, o := range channels {
-		running[o.Name] = false
+		names[o.Name], running[o.Name] = o.Name, false
 	}
 	instances := m.ClientInstances(func(channel string) bool {
 		_, wanted := running[channel]
@@ -77,8 +78,8 @@ func ClientChannels(m *qmgr.Manager, channels []*qmgr.Object) (list []ClientChan
 	})
 	list = slices.Grow(list, len(instances))
 	for i := range instances {
-		running[instances[i].Channel] = true
-		list = append(list, ClientChannel{instances[i].Channel, &instances[i]})
+		name := names[instances[i].Channel]
+		list, running[name] = append(list, ClientChannel{name, &instances[i]}), true
 	}
 	for name, runs := range running {
 		if !runs && m.ChannelStopped(name) {

@@ -144,7 +144,8 @@ func (s *scrape) clients(instances map[string]int64) []admin.ClientChannel {
 }
 
 func (s *scrape) channels(clients []admin.ClientChannel) ([]channel, error) {
-	all := make([]channel, len(clients))
+	defined := s.manager.Definitions("*", qmgr.ClassChannel)
+	all := make([]channel, len(clients), len(clients)+len(defined)) // so that the other channels rarely cause a copy
 	for i, c := range clients {
 		all[i] = clientChannel(c)
 	}
@@ -174,7 +175,7 @@ func (s *scrape) channels(clients []admin.ClientChannel) ([]channel, error) {
 		c.def = def
 	}
 	// Message channels without a status are listed too, so that a rule can alert on them.
-	for _, def := range s.manager.Definitions("*", qmgr.ClassChannel) {
+	for _, def := range defined {
 		channelType := objdef.ChlType(def.Kind)
 		if definitions[def.Name] == nil && !strings.HasPrefix(def.Name, "SYSTEM.") && slices.Contains(messageChannelTypes, channelType) {
 			c := displayedChannel(map[string]string{"CHANNEL": def.Name, "CONNAME": strings.TrimSpace(def.Get("CONNAME")), "CHLTYPE": channelType, "STATUS": "INACTIVE"})
@@ -187,12 +188,12 @@ func (s *scrape) channels(clients []admin.ClientChannel) ([]channel, error) {
 
 var messageChannelTypes = []string{"SDR", "SVR", "RCVR", "RQSTR", "CLUSSDR", "CLUSRCVR"}
 
-func (s *scrape) channelLabels(c *channel) []string {
+func (s *scrape) appendChannelLabels(pairs []string, c *channel) []string {
 	label := func(text string) string { return cmp.Or(text, "-") }
 	channelType, _ := constant("CHLTYPE", c.channelType)
-	return []string{"channel", label(c.name), "connname", label(c.connName), "description", label(c.attribute("DESCR")),
+	return append(pairs, "channel", label(c.name), "connname", label(c.connName), "description", label(c.attribute("DESCR")),
 		"jobname", label(c.jobName), "platform", platform, "qmgr", s.manager.Name(), "rqmname", label(c.partner),
-		"sslciph", label(c.cipher), "type", strings.TrimPrefix(channelType, "MQCHT_")}
+		"sslciph", label(c.cipher), "type", strings.TrimPrefix(channelType, "MQCHT_"))
 }
 
 func (s *scrape) writeChannels(clients []admin.ClientChannel, instances map[string]int64) error {
@@ -203,7 +204,12 @@ func (s *scrape) writeChannels(clients []admin.ClientChannel, instances map[stri
 	for i := range all {
 		instances[all[i].name] += oneIf(all[i].squashedStatus() != 0)
 	}
-	writeFamilies(s, all, s.channelLabels, []metric[channel]{
+	var pairs []string
+	labels := func(c *channel) []string {
+		pairs = s.appendChannelLabels(pairs[:0], c)
+		return pairs
+	}
+	writeFamilies(s, all, labels, []metric[channel]{
 		{"ibmmq_channel_status", gauge, "MQCHS value: 3 running, 5 retrying, 6 stopped.", (*channel).statusNumber},
 		{"ibmmq_channel_status_squash", gauge, "0 stopped, 1 in transition, 2 running.", (*channel).squashedStatus},
 		{"ibmmq_channel_substate", gauge, "MQCHSSTATE value.", func(c *channel) int64 { return enum("SUBSTATE", c.substate) }},

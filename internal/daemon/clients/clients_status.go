@@ -16,12 +16,7 @@ var _ qmgr.ClientHost = (*Server)(nil)
 
 // Instances lists the channel instances that run on the wanted channels.
 func (c *Server) Instances(wanted func(channel string) bool) []qmgr.ChannelInstance {
-	all := c.srv.StatusOf(wanted)
-	out := make([]qmgr.ChannelInstance, len(all))
-	for i := range all {
-		out[i] = c.instance(&all[i])
-	}
-	return out
+	return c.srv.MapStatus(wanted, func(s fap.Status) qmgr.ChannelInstance { return c.instance(&s) })
 }
 
 func (c *Server) instance(s *fap.Status) qmgr.ChannelInstance {

@@ -65,7 +65,7 @@ func (c *counts) sent(n, segment int) {
 
 // Status lists the instances that have come through the negotiation, by channel and start.
 func (s *Server) Status() []Status {
-	out := s.StatusOf(func(string) bool { return true })
+	out := s.MapStatus(func(string) bool { return true }, func(st Status) Status { return st })
 	sort.Slice(out, func(i, j int) bool {
 		a, b := &out[i], &out[j]
 		if a.Channel != b.Channel {
@@ -76,12 +76,12 @@ func (s *Server) Status() []Status {
 	return out
 }
 
-// StatusOf is Status for the wanted channels, in no order.
-func (s *Server) StatusOf(wanted func(channel string) bool) []Status {
+// MapStatus converts the Status of each instance of the wanted channels, in no order.
+func (s *Server) MapStatus[T any](wanted func(channel string) bool, convert func(Status) T) []T {
 	sockets := slices.DeleteFunc(s.allSockets(), func(k *socket) bool { return k.link.Load().fap == 0 || !wanted(k.inst.Channel) })
-	out := make([]Status, len(sockets))
+	out := make([]T, len(sockets))
 	for i, k := range sockets {
-		out[i] = k.status()
+		out[i] = convert(k.status())
 	}
 	return out
 }
