@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"iter"
 	"slices"
 
@@ -14,17 +15,19 @@ const maxHeldRows = 500
 
 // showRows merges the built-in rows with those of the providers. It returns nil if no row is left.
 func (x *exec) showRows(kind attr.Kind, q command.Selection, rows []map[string]string) *attr.Reply {
-	return x.showEach(kind, q, slices.Values(rows), len(rows))
+	return x.showEach(context.Background(), kind, q, slices.Values(rows), len(rows))
 }
 
 // showMany is showRows for a status of which there can be very many, such as that of each connection. A long reply is
 // made while it is read, so rows must work a second time, after the command has returned.
 func (x *exec) showMany(kind attr.Kind, q command.Selection, rows iter.Seq[map[string]string]) *attr.Reply {
-	return x.showEach(kind, q, rows, maxHeldRows)
+	return x.showEach(x.Context(), kind, q, rows, maxHeldRows)
 }
 
 // showEach holds the whole reply unless it has more than held built-in rows, or more than maxHeldRows from a Provider.Many.
-func (x *exec) showEach(kind attr.Kind, q command.Selection, builtin iter.Seq[map[string]string], held int) *attr.Reply {
+// It fails if ctx ends meanwhile.
+func (x *exec) showEach(ctx context.Context, kind attr.Kind, q command.Selection, builtin iter.Seq[map[string]string],
+	held int) *attr.Reply {
 	sources := []iter.Seq[map[string]string]{x.amended(builtin)}
 	for _, p := range x.providers {
 		if p.Rows != nil && !x.provided {
@@ -37,11 +40,12 @@ func (x *exec) showEach(kind attr.Kind, q command.Selection, builtin iter.Seq[ma
 	}
 	x.provided = true
 	skip := x.skip
+	defer func() { ctx = context.Background() }() // a long reply must not lose rows silently, so its reader decides when to stop
 	rows := command.Rows(x.c, kind, q, func(yield func(map[string]string) bool) {
 		for _, source := range sources {
 			for row := range source {
 				membudget.BrakeSometimes()
-				if (skip == nil || !skip(row)) && !yield(row) {
+				if ctx.Err() != nil || (skip == nil || !skip(row)) && !yield(row) {
 					return
 				}
 			}
@@ -53,6 +57,9 @@ func (x *exec) showEach(kind attr.Kind, q command.Selection, builtin iter.Seq[ma
 			return &attr.Reply{Rows: rows}
 		}
 		all = append(all, row)
+	}
+	if err := ctx.Err(); err != nil {
+		return command.Interrupted(err)
 	}
 	if len(all) == 0 {
 		return nil

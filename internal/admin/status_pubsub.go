@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -57,8 +58,8 @@ func (x *exec) displayTpstatus() *attr.Reply {
 	if typ == pubsub.StatusTopic && len(x.providers) == 0 { // a provider may change the value that WHERE tests
 		wanted = topicFilter(x.c.Where)
 	}
-	page := func(p pubsub.Page) (*attr.Reply, pubsub.Page) {
-		for !p.Done() {
+	page := func(ctx context.Context, p pubsub.Page) (*attr.Reply, pubsub.Page) {
+		for !p.Done() && ctx.Err() == nil {
 			var found []pubsub.Row
 			found, p = x.m.TopicStatus(f, typ, p)
 			var rows []map[string]string
@@ -73,12 +74,15 @@ func (x *exec) displayTpstatus() *attr.Reply {
 		}
 		return nil, p
 	}
-	first, p := page(pubsub.Page{})
+	first, p := page(x.Context(), pubsub.Page{})
+	if err := x.Context().Err(); err != nil {
+		return command.Interrupted(err)
+	}
 	if first == nil {
 		return command.Failed(mqi.MQRCCF_TOPIC_STRING_NOT_FOUND, command.MsgNoTopicStatus, x.c.Name)
 	}
 	return &attr.Reply{Rows: func(yield func(attr.Row) bool) {
-		for r := first; r != nil; r, p = page(p) {
+		for r := first; r != nil; r, p = page(context.Background(), p) { // the reader decides when to stop
 			for row := range r.Rows {
 				if !yield(row) {
 					return

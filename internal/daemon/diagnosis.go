@@ -37,7 +37,7 @@ func (d *daemon) newInquiries() *inquiry.Service {
 // findings does without statusNow, because the command server runs before the start is complete.
 func (d *daemon) findings(admin bool) []diagnosis.Finding {
 	listens := len(d.listeners.Bound()) > 0 || d.sim.Listener != nil
-	list := web.Findings(d.examiner(), network{d}.Channels(), listens, admin)
+	list := web.Findings(context.Background(), d.examiner(), network{d}.Channels(), listens, admin)
 	if !d.commands.Running() {
 		list = append(list, diagnosis.Finding{Kind: "queue manager", Name: d.opt.Name, Problem: diagnosis.NoCommandServer,
 			Cause: "other queue managers show this one as unknown; run strmqcsv"})

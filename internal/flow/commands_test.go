@@ -48,7 +48,7 @@ func TestDefinitions(t *testing.T) {
 	scenario(t, "survive an export", func(r *rig) {
 		exported := func(o export.Options) string {
 			var script strings.Builder
-			r.check(export.Write(r.qm, &script, o))
+			r.check(export.Write(t.Context(), r.qm, &script, o))
 			return script.String()
 		}
 		r.mqsc("DEFINE AGGRPOL(T) TMOTHRDS(2)")

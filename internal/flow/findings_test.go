@@ -1,6 +1,7 @@
 package flow_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 
 func (r *rig) examine() []diagnosis.Finding {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
-	return diagnosis.Nested(diagnosis.Abridge(examiner.Examine(nil, true)))
+	return diagnosis.Nested(diagnosis.Abridge(examiner.Examine(context.Background(), nil, true)))
 }
 
 func (r *rig) findings() string { return findingsText(r.examine()) }

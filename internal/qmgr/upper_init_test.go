@@ -23,6 +23,6 @@ func init() {
 	}
 	qmgr.NewScript = func(m *qmgr.Manager, id auth.Identity) mqsc.Executor { return executor.For(m).NewScript(id) }
 	qmgr.Export = func(m *qmgr.Manager, w io.Writer, o qmgr.ExportOptions) error {
-		return export.Write(m, w, export.Options{All: o.All, Export: o.Export, Format: o.Format})
+		return export.Write(context.Background(), m, w, export.Options{All: o.All, Export: o.Export, Format: o.Format})
 	}
 }

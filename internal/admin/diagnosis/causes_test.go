@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -101,13 +102,13 @@ func (x *incident) subscribe(topic, name string, options int32) (qmgr.Handle, er
 
 func (x *incident) findings(admin bool) string {
 	synctest.Wait()
-	return fmt.Sprint(Abridge((&Examiner{Manager: x.m}).Examine(nil, admin)))
+	return fmt.Sprint(Abridge((&Examiner{Manager: x.m}).Examine(context.Background(), nil, admin)))
 }
 
 // names checks that one finding has the reason and matches the pattern.
 func (x *incident) names(reason discard.Reason, pattern string) {
 	x.Helper()
-	for _, f := range (&Examiner{Manager: x.m}).Examine(nil, true) {
+	for _, f := range (&Examiner{Manager: x.m}).Examine(context.Background(), nil, true) {
 		if strings.Contains(f.Cause, reason.Text()) && strings.Contains(f.Cause, reason.Remedy()) && regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) {
 			return
 		}

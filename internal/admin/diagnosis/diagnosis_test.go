@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -24,7 +25,7 @@ func examineProblems(t *testing.T) {
 		"ALTER QMGR MAXMSGL(20000000)", "DEFINE QLOCAL(BIG) MAXFSIZE(20) MAXMSGL(20000000)")
 	expect := func(channels []Channel, want ...string) {
 		t.Helper()
-		got := Abridge((&Examiner{Manager: m}).Examine(channels, true))
+		got := Abridge((&Examiner{Manager: m}).Examine(context.Background(), channels, true))
 		if !slices.EqualFunc(got, want, func(f Finding, pattern string) bool { return regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) }) {
 			t.Errorf("got %v, want %q", got, want)
 		}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,7 +31,7 @@ func TestEffectsOfTheMemoryAlarm(t *testing.T) {
 		time.Sleep(time.Minute)
 		effectsOf := func(problem string) map[string]string {
 			e, causes := &Examiner{Manager: x.m, Process: memoryProblem{x.m.Name(), problem}}, map[string]string{}
-			for _, f := range Abridge(e.Examine([]Channel{{Name: "A.B", Status: "PAUSED"}}, true))[0].Effects {
+			for _, f := range Abridge(e.Examine(context.Background(), []Channel{{Name: "A.B", Status: "PAUSED"}}, true))[0].Effects {
 				causes[f.Problem] = f.Cause
 			}
 			return causes

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,11 +134,11 @@ func ConsumingMembers(m *qmgr.Manager, queue *qmgr.Def) int {
 }
 
 // ofQueues returns the main problem of each queue that has messages, the deepest queue first.
-func (e *Examiner) ofQueues(admin bool, causes *causes) (list []Finding) {
+func (e *Examiner) ofQueues(ctx context.Context, admin bool, causes *causes) (list []Finding) {
 	queues := qmgr.OccupiedQueues(e.Manager)
 	slices.SortStableFunc(queues, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
 	seen, listed := map[string]int{}, map[string]int{}
-	for i := range queues {
+	for i := 0; i < len(queues) && ctx.Err() == nil; i++ {
 		found := e.problemsOf(&queues[i], admin)
 		if len(found) == 0 || found[0].name == uncommitted { // ofUnits reports the old units
 			continue

@@ -106,6 +106,9 @@ func linesOf(r *Report) []string {
 func (t *trial) noteConsequences(ctx context.Context) {
 	var authority *authorityChange
 	for _, h := range t.order {
+		if ctx.Err() != nil {
+			return
+		}
 		d := cmp.Or(h.before, h.after)
 		sameKind := h.before != nil && h.after != nil && h.before.Kind == h.after.Kind
 		if d == nil || h.key.group || sameKind && len(differences(h.before, h.after)) == 0 {

@@ -4,8 +4,10 @@ package export
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 
@@ -98,8 +100,8 @@ var exportOrder = []objdef.Class{objdef.ClassProcess, objdef.ClassNamelist, objd
 // Write writes MQSC that makes the objects of this queue manager again: what differs from a new one, or with All
 // everything. Secrets are never written. It may be run at any time; an object that changes meanwhile is written as it
 // was or as it is, never between.
-func Write(m *qmgr.Manager, w io.Writer, o Options) error {
-	e := exporter{m: m, w: bufio.NewWriter(w), o: o, system: map[qmgr.Key]*objdef.Def{}}
+func Write(ctx context.Context, m *qmgr.Manager, w io.Writer, o Options) error {
+	e := exporter{ctx: ctx, m: m, w: bufio.NewWriter(w), o: o, system: map[qmgr.Key]*objdef.Def{}}
 	if err := e.collectDefaults(); err != nil {
 		return err
 	}
@@ -119,7 +121,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	}
 	for _, templates := range []bool{true, false} { // what a DEFINE starts from stands before it
 		for _, c := range exportOrder {
-			if !o.wants(c) {
+			if !o.wants(c) || e.err != nil {
 				continue
 			}
 			e.groupObjects(c, templates)
@@ -127,7 +129,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 				return !o.named(ob.Name) || isTemplate(ob.Def()) != templates
 			})
 			catalog.SortByName(objects)
-			for _, ob := range objects {
+			for ob := range e.each(objects) {
 				if d := ob.Def(); o.sees(d) {
 					e.object(ob, d)
 				}
@@ -157,6 +159,7 @@ func (e *exporter) flush() error {
 
 // exporter keeps the first error, so that callers need not look after each line.
 type exporter struct {
+	ctx     context.Context
 	m       *qmgr.Manager
 	w       *bufio.Writer
 	o       Options
@@ -165,6 +168,18 @@ type exporter struct {
 	group   map[objdef.Class]map[string]*objdef.Def // QSGDISP(GROUP) definitions
 	late    []lateAlter
 	err     error
+}
+
+// each yields the objects until a write fails or the context ends.
+func (e *exporter) each(objects []*qmgr.Object) iter.Seq[*qmgr.Object] {
+	return func(yield func(*qmgr.Object) bool) {
+		for _, o := range objects {
+			e.err = cmp.Or(e.err, e.ctx.Err())
+			if e.err != nil || !yield(o) {
+				return
+			}
+		}
+	}
 }
 
 func (e *exporter) comment(s string) {

@@ -18,7 +18,7 @@ import (
 func exported(r *qmgrtest.Rig, o export.Options) string {
 	r.T.Helper()
 	var b strings.Builder
-	if err := export.Write(r.Manager, &b, o); err != nil {
+	if err := export.Write(t.Context(), r.Manager, &b, o); err != nil {
 		r.T.Fatal(err)
 	}
 	return b.String()
@@ -232,7 +232,7 @@ func TestExportAllIsShown(t *testing.T) {
 	r.OK("DEFINE QLOCAL(Q)")
 	r.OK("DEFINE TOPIC(T) TOPICSTR('t')")
 	var out strings.Builder
-	if err := export.Write(r.Manager, &out, export.Options{All: true}); err != nil {
+	if err := export.Write(t.Context(), r.Manager, &out, export.Options{All: true}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ define, display string }{
@@ -277,7 +277,7 @@ func TestExportNamesSecrets(t *testing.T) {
 	r.OK("DEFINE CHANNEL(C) CHLTYPE(SDR) CONNAME(h) XMITQ(X) USERID('u') PASSWORD('geheim')")
 	r.OK("ALTER QMGR KEYRPWD('geheim')")
 	var out strings.Builder
-	if err := export.Write(r.Manager, &out, export.Options{}); err != nil {
+	if err := export.Write(t.Context(), r.Manager, &out, export.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"* LDAPPWD of AUTHINFO(A) is set", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('...')",

@@ -13,7 +13,7 @@ import (
 // chlauth writes the channel authentication records, and the removal of default records that are gone.
 func (e *exporter) chlauth() {
 	have := map[string]bool{}
-	for _, o := range e.m.List("*", objdef.ClassChlauth) {
+	for o := range e.each(e.m.List("*", objdef.ClassChlauth)) {
 		d := o.Def()
 		have[o.Name] = true
 		if !e.o.named(d.Get("CHLAUTH")) {
@@ -49,7 +49,7 @@ func (e *exporter) defaultChlauth(name string) *objdef.Def {
 
 // authrecs writes the authority records that a new queue manager with these objects would not have.
 func (e *exporter) authrecs() {
-	for _, o := range e.m.List("*", objdef.ClassAuthrec) {
+	for o := range e.each(e.m.List("*", objdef.ClassAuthrec)) {
 		d := o.Def()
 		if !e.o.All && e.isDefaultAuthrec(d) || !e.o.named(d.Get("PROFILE")) || !e.ofType(d.Get("OBJTYPE")) {
 			continue

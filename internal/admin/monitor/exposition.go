@@ -7,6 +7,7 @@ package monitor
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
 	"math"
@@ -81,7 +82,7 @@ func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) 
 	instances := map[string]int64{}
 	clients := s.clients(instances)
 	s.writeManager() // it reports whether anything was left out
-	if err := s.writeChannels(clients, instances); err != nil {
+	if err := cmp.Or(s.writeChannels(clients, instances), ctx.Err()); err != nil {
 		return err
 	}
 	return out.Flush()
@@ -89,7 +90,7 @@ func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) 
 
 // writeFamilies writes each metric for all objects. labelsOf returns name and value pairs, sorted by name.
 func writeFamilies[T any](s *scrape, objects []T, labelsOf func(*T) []string, metrics []metric[T]) {
-	if len(objects) == 0 {
+	if len(objects) == 0 || s.ctx.Err() != nil {
 		return
 	}
 	labels := make([]string, len(objects))
@@ -101,6 +102,9 @@ func writeFamilies[T any](s *scrape, objects []T, labelsOf func(*T) []string, me
 	}
 	values := make([]int64, len(objects))
 	for _, m := range metrics {
+		if s.ctx.Err() != nil {
+			return
+		}
 		for i := range objects {
 			values[i] = m.value(&objects[i])
 		}

@@ -157,7 +157,7 @@ func TestEveryCommandByBothForms(t *testing.T) {
 func exported(t *testing.T, m *qmgr.Manager) string {
 	t.Helper()
 	var b strings.Builder
-	if err := export.Write(m, &b, export.Options{}); err != nil {
+	if err := export.Write(t.Context(), m, &b, export.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	_, text, _ := strings.Cut(b.String(), "\n")

@@ -3,6 +3,7 @@ package support
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"runtime"
@@ -59,7 +60,7 @@ func writeGoroutines(w io.Writer) error {
 	if runtime.NumGoroutine() > maxSingleStacks {
 		level, write = 1, writeCountedStacks
 	}
-	var stacks limitedBuffer
+	stacks := limitedBuffer{ctx: context.Background()}
 	err := pprof.Lookup("goroutine").WriteTo(&stacks, level)
 	return cmp.Or(write(w, bytes.Split(stacks.data, []byte("\n"))), err)
 }

@@ -76,7 +76,10 @@ func (c *Collector) Write(ctx context.Context, w io.Writer, s Source, limit time
 
 // collect runs the parts concurrently. A goroutine that waits for a lock or a disk cannot be stopped, so a late one is abandoned.
 func (c *Collector) collect(ctx context.Context, limit time.Duration, parts []part) []part {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	if ctx.Err() != nil {
+		return nil
+	}
+	step, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var all sync.WaitGroup
 	for i := range parts {
@@ -88,14 +91,14 @@ func (c *Collector) collect(ctx context.Context, limit time.Duration, parts []pa
 		}
 		done := make(chan part, 1)
 		go func(p part) {
-			p.run()
+			p.run(ctx)
 			c.running.Delete(p.name)
 			done <- p
 		}(*p)
 		all.Go(func() {
 			select {
 			case *p = <-done:
-			case <-ctx.Done():
+			case <-step.Done():
 				p.err = fmt.Errorf("no result within %v", limit)
 			}
 		})
@@ -104,8 +107,8 @@ func (c *Collector) collect(ctx context.Context, limit time.Duration, parts []pa
 	return parts
 }
 
-func (p *part) run() {
-	var out limitedBuffer
+func (p *part) run(ctx context.Context) {
+	out := limitedBuffer{ctx: ctx}
 	defer func() {
 		cause := recover()
 		if cause != nil {
@@ -118,10 +121,16 @@ func (p *part) run() {
 
 var errTooLarge = fmt.Errorf("it is larger than %d MiB", maxPart>>20)
 
-// limitedBuffer holds the first maxPart bytes.
-type limitedBuffer struct{ data []byte }
+// limitedBuffer holds the first maxPart bytes. It takes no more once ctx has ended.
+type limitedBuffer struct {
+	ctx  context.Context
+	data []byte
+}
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if err := b.ctx.Err(); err != nil {
+		return 0, err
+	}
 	n := min(len(p), maxPart-len(b.data))
 	b.data = append(b.data, p[:n]...)
 	if n < len(p) {

@@ -99,7 +99,7 @@ func TestALargePartIsCutAndReported(t *testing.T) {
 		_, err := w.Write(make([]byte, maxPart+1))
 		return err
 	}}
-	p.run()
+	p.run(t.Context())
 	if list := contents("QM1", []part{p}); len(p.data) != maxPart || !bytes.Contains(list, []byte("larger than 16 MiB")) {
 		t.Errorf("%d bytes:\n%s", len(p.data), list)
 	}

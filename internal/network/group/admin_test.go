@@ -65,7 +65,7 @@ func exportGroupObjects(t *testing.T, a, b *member) {
 	a.MQSC("ALTER QLOCAL(EXPORTED) QSGDISP(COPY) MAXDEPTH(5000)")
 	for _, all := range []bool{false, true} {
 		var script strings.Builder
-		check(t, export.Write(a.service.Manager(), &script, export.Options{All: all, Export: "object", Name: "EXPORTED"}))
+		check(t, export.Write(t.Context(), a.service.Manager(), &script, export.Options{All: all, Export: "object", Name: "EXPORTED"}))
 		a.MQSC("DELETE QLOCAL(EXPORTED) QSGDISP(GROUP)")
 		a.MQSC("%s", script.String())
 		a.WaitFor("DISPLAY QLOCAL(EXPORTED) MAXDEPTH", "MAXDEPTH(5000)")

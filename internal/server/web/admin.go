@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -89,7 +90,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	}
 	list := s.newJSONList("commandResponse")
 	defer list.free()
-	eachEntry(cmd, reply, asJSON, func(entry api.CommandEntry) {
+	err = eachEntry(r.Context(), cmd, reply, asJSON, func(entry api.CommandEntry) {
 		switch {
 		case !statusAsText || reply.Failed():
 			list.add(entry)
@@ -97,6 +98,9 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 			list.add(api.CommandEntry{Message: []string{fmt.Sprint("Command server status: ", entry.Parameters["cmdserv"])}})
 		}
 	})
+	if err != nil {
+		return err
+	}
 	overallReason := 0
 	if reply.CC != int32(mqi.CCOK) {
 		overallReason = mqi.MQRCCF_COMMAND_FAILED
@@ -128,13 +132,16 @@ func syntaxReply(e *mqsc.SyntaxError, asJSON bool) *api.CommandReply {
 		OverallReasonCode: one.ReasonCode}
 }
 
-// eachEntry calls add for each object shown, and then for the messages.
-func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(api.CommandEntry)) {
+// eachEntry calls add for each object shown, and then for the messages. It fails if ctx ends before the last object.
+func eachEntry(ctx context.Context, cmd *attr.Command, r *attr.Reply, asJSON bool, add func(api.CommandEntry)) error {
 	for _, entry := range remoteEntries(cmd, r, asJSON) {
 		add(entry)
 	}
 	if r.Rows != nil {
 		for row := range r.Rows {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			one := api.CommandEntry{}
 			if asJSON {
 				one.Parameters = mqsc.JSONParameters(&row)
@@ -145,7 +152,7 @@ func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(api.Comma
 		}
 	}
 	if len(r.Msgs) == 0 {
-		return
+		return nil
 	}
 	one := api.CommandEntry{CompletionCode: r.CC, ReasonCode: r.RC}
 	text := textOf(cmd, &attr.Reply{CC: r.CC, RC: r.RC, Msgs: r.Msgs})
@@ -155,6 +162,7 @@ func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(api.Comma
 		one.Text = text
 	}
 	add(one)
+	return nil
 }
 
 func textOf(cmd *attr.Command, r *attr.Reply) []string {

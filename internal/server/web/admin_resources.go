@@ -35,6 +35,9 @@ func (s *Server) display(r *http.Request, c mqsc.JSONCommand, visit func(display
 	}
 	values := displayRow{}
 	for row := range reply.Rows {
+		if err := r.Context().Err(); err != nil {
+			return err
+		}
 		clear(values)
 		for _, item := range row.Items {
 			values[item.Key] = strings.TrimSpace(item.Val)

@@ -20,12 +20,15 @@ import (
 )
 
 func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
+	findings, err := s.diagnose(r, s.opt.Status(), s.channelStatuses())
+	if err != nil {
+		return err
+	}
 	exchange.WriteJSON(w, http.StatusOK, struct {
 		console.Overview
 		Version  string              `json:"version"`
 		Findings []diagnosis.Finding `json:"findings,omitempty"`
-	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version,
-		s.diagnose(r, s.opt.Status(), s.channelStatuses())})
+	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version, findings})
 	return nil
 }
 

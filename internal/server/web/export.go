@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/url"
@@ -18,11 +19,11 @@ func exportOptions(q url.Values, all, mqOnly bool) export.Options {
 }
 
 // export refuses what is not known before anything is sent.
-func (s *Server) export(w io.Writer, o export.Options) error {
+func (s *Server) export(ctx context.Context, w io.Writer, o export.Options) error {
 	if err := o.Check(); err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	return export.Write(s.opt.Manager, w, o)
+	return export.Write(ctx, s.opt.Manager, w, o)
 }
 
 // getExport writes the MQSC that makes the same objects again.
@@ -45,7 +46,7 @@ func (s *Server) getExport(w http.ResponseWriter, r *http.Request) error {
 	if id := exchange.IdentityOf(r); !id.Admin {
 		o.Sees = executor.NewViewer(s.opt.Manager, id).Sees
 	}
-	return s.export(out, o)
+	return s.export(r.Context(), out, o)
 }
 
 func flag(v string) (bool, error) {

@@ -422,7 +422,8 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := exchange.ProblemOf(err)
 	probe := r.URL.Path == api.ReadyPath || r.URL.Path == api.HealthPath // it must not wait for a log on a disk that hangs
-	if p.Status >= http.StatusInternalServerError && p.Status != http.StatusNotImplemented && !probe {
+	abandoned := r.Context().Err() != nil && errors.Is(err, context.Canceled)
+	if p.Status >= http.StatusInternalServerError && p.Status != http.StatusNotImplemented && !probe && !abandoned {
 		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", exchange.IdentityOf(r).User).Msg("request failed")
 	}
 	if p.Status == http.StatusUnauthorized {

@@ -1,6 +1,7 @@
 package branches_test
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -105,7 +106,7 @@ func (r *rig) applyRemedy(topic string) {
 }
 
 func (r *rig) findings() string {
-	return fmt.Sprint((&diagnosis.Examiner{Manager: r.Manager}).Examine(nil, true))
+	return fmt.Sprint((&diagnosis.Examiner{Manager: r.Manager}).Examine(context.Background(), nil, true))
 }
 
 func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -80,7 +81,7 @@ func (a action) restore(saved *savedCopy, hold bool) {
 func (a action) recreate() {
 	n := a.node
 	var definitions strings.Builder
-	check(export.Write(n.process.Load().manager, &definitions, export.Options{}))
+	check(export.Write(context.Background(), n.process.Load().manager, &definitions, export.Options{}))
 	n.stop(quiesced, 0)
 	time.Sleep(2*quietTime + a.lasts)
 	a.w.tell("%s: it is deleted, and created again from its export", n)

@@ -1,0 +1,132 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
+)
+
+// leavingCaller is the context of a request whose caller goes after the server has asked for it several times.
+// So a check at the beginning alone does not end the work.
+type leavingCaller struct {
+	context.Context
+	leave     func()
+	questions atomic.Int32 // that are left
+}
+
+func (c *leavingCaller) Err() error {
+	if c.questions.Add(-1) < 0 {
+		c.leave()
+	}
+	return c.Context.Err()
+}
+
+// allocationsOf serves a request, and counts the allocations as a measure of its work.
+func allocationsOf(ctx context.Context, s *Server, route, body string) (n uint64, w *httptest.ResponseRecorder) {
+	method, path, _ := strings.Cut(route, " ")
+	r := httptest.NewRequestWithContext(exchange.WithIdentity(ctx, auth.System("mqm")), method, "http://localhost"+path, strings.NewReader(body))
+	r.Header.Set("ibm-mq-rest-csrf-token", "")
+	r.Header.Set("Content-Type", "application/json")
+	if strings.HasPrefix(body, "DISPLAY") {
+		r.Header.Set("Content-Type", "text/plain")
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	defer func() {
+		if p := recover(); p != nil && p != http.ErrAbortHandler {
+			panic(p)
+		}
+		runtime.ReadMemStats(&after)
+		n = after.Mallocs - before.Mallocs
+	}()
+	w = httptest.NewRecorder()
+	s.http.Handler.ServeHTTP(duplexRecorder{w}, r)
+	return n, w
+}
+
+type duplexRecorder struct{ *httptest.ResponseRecorder }
+
+func (duplexRecorder) EnableFullDuplex() error { return nil }
+
+type noFlows struct{ FlowAdmin }
+
+func (noFlows) BeginScript(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+
+func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
+	testtier.Long(t)
+	s := newServer(t)
+	m := s.opt.Manager
+	conn, err := m.Connect(t.Context(), auth.System("mqm"), qmgr.ConnectOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var script strings.Builder
+	for i := range 3000 {
+		for _, format := range []string{"DEFINE SUB(S%d) TOPICSTR('t/%[1]d') DESTCLAS(MANAGED)", "DEFINE CHANNEL(C%d) CHLTYPE(RCVR)"} {
+			qmgrtest.MustRun(t, m, "mqm", fmt.Sprintf(format, i))
+		}
+		od := mqi.DefaultOD()
+		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, fmt.Sprint("t/", i)
+		if err := conn.Put1(t.Context(), &od, new(mqi.DefaultMD()), new(mqi.DefaultPMO()), nil); err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(&script, "DEFINE QLOCAL(Q%d) %400s\n", i, "REPLACE") // a script is checked at each read
+	}
+	s.opt.Diff = diff.New(m, func() []executor.Command { return admin.Commands() })
+	s.opt.Apply, s.opt.FlowAdmin = apply.New(m, s.opt.Diff), noFlows{}
+	s.opt.SecurityFindings = func(ctx context.Context) ([]audit.Finding, error) {
+		definitions := append(m.Definitions("*", objdef.ClassChannel), m.QmgrDef())
+		return audit.Check(ctx, audit.Input{Definitions: definitions, Account: func(string) auth.Account { return auth.Account{} }, Users: auth.NewUsers()})
+	}
+	scripts, err := json.Marshal([]diff.Script{{Name: "queues", Text: []byte(script.String())}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const command = "POST " + mqscPath
+	for _, c := range []struct{ route, body string }{
+		{"GET /qmgrd/security", ""},
+		{"GET /qmgrd/export", ""},
+		{"GET /qmgrd/top", ""},
+		{"GET /qmgrd/overview", ""},
+		{"GET /qmgrd/branches?topic=t&unfold=yes", ""},
+		{"GET /metrics", ""},
+		{"GET /ibmmq/rest/v1/admin/qmgr/QM1/queue?attributes=*", ""},
+		{"POST /qmgrd/diff", string(scripts)},
+		{"POST /qmgrd/drift", string(scripts)},
+		{"POST /qmgrd/apply", `{"mode":"dry-run","scripts":` + string(scripts) + "}"},
+		{command, `{"type":"runCommand","parameters":{"command":"DISPLAY QLOCAL(*) ALL"}}`},
+		{command, "DISPLAY QLOCAL(*) ALL"},
+		{command + "?json=yes", "DISPLAY QLOCAL(*) ALL"},
+		{command, "DISPLAY QSTATUS(*) WHERE(CURDEPTH GT 1)"},
+		{command, "DISPLAY TPSTATUS('#') TYPE(SUB) WHERE(NUMMSGS GT 1)"},
+	} {
+		whole, w := allocationsOf(t.Context(), s, c.route, c.body)
+		ctx, leave := context.WithCancel(t.Context())
+		caller := &leavingCaller{Context: ctx, leave: leave}
+		caller.questions.Store(4)
+		abandoned, _ := allocationsOf(caller, s, c.route, c.body)
+		leave()
+		if w.Code != http.StatusOK || abandoned > whole/2 {
+			t.Errorf("%s %.40s: status %d after %d allocations, and %d without its caller", c.route, c.body, w.Code, whole, abandoned)
+		}
+	}
+}
