@@ -2,6 +2,7 @@ package diff_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ func withSubscriptions(t testing.TB, n int) (*qmgr.Manager, *diff.Service, []dif
 		qmgrtest.MustRun(t, m, "root", fmt.Sprintf("DEFINE SUB(S%d) TOPICSTR('devices/%[1]d/#') DESTCLAS(MANAGED)", i))
 	}
 	var script bytes.Buffer
-	if err := exporter.Write(m, &script, exporter.Options{}); err != nil {
+	if err := exporter.Write(context.Background(), m, &script, exporter.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	return m, diff.New(m, func() []executor.Command { return admin.Commands() }), []diff.Script{{Name: "export", Text: script.Bytes()}}

@@ -1,6 +1,7 @@
 package export_test
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -18,7 +19,7 @@ import (
 func exported(r *qmgrtest.Rig, o export.Options) string {
 	r.T.Helper()
 	var b strings.Builder
-	if err := export.Write(t.Context(), r.Manager, &b, o); err != nil {
+	if err := export.Write(context.Background(), r.Manager, &b, o); err != nil {
 		r.T.Fatal(err)
 	}
 	return b.String()

@@ -70,8 +70,6 @@ func runTop(e *cli.Env, c *cobra.Command, qm string, f topFlags) error {
 	var last atomic.Pointer[api.Top]
 	last.Store(&api.Top{})
 	fetch := func(ctx context.Context) (*api.Top, error) {
-		ctx, cancel := context.WithTimeout(ctx, topTimeout)
-		defer cancel()
 		t, err := cl.Top(ctx, last.Load())
 		if err == nil {
 			last.Store(t)
@@ -79,18 +77,34 @@ func runTop(e *cli.Env, c *cobra.Command, qm string, f topFlags) error {
 		return t, err
 	}
 	if f.once || f.json {
-		return topPlain(e, v, f, fetch)
+		return topPlain(e, v, f, withTimeout(fetch, maxTopTimeout))
 	}
 	in, inOK := e.Stdin.(*os.File)
 	out, outOK := e.Stdout.(*os.File)
 	if !inOK || !outOK || !readline.IsTerminal(int(in.Fd())) || !readline.IsTerminal(int(out.Fd())) {
 		return errors.New("top requires a terminal: use --once or --json")
 	}
-	return top.Terminal(e.Ctx, v, f.interval, in, out, fetch)
+	return top.Terminal(e.Ctx, v, f.interval, in, out, withTimeout(fetch, screenTimeout))
 }
 
-// topTimeout bounds one question; a manager that is busy for so long is shown as not answering.
-const topTimeout = 5 * time.Second
+// The screen soon shows that a queue manager is not answering. A busy one with 100,000 queues can need longer for each reply.
+const (
+	screenTimeout = 5 * time.Second
+	maxTopTimeout = 30 * time.Second
+)
+
+// withTimeout limits each call of fetch. A call may take least, or twice as long as the one before, up to maxTopTimeout.
+func withTimeout(fetch func(context.Context) (*api.Top, error), least time.Duration) func(context.Context) (*api.Top, error) {
+	var next atomic.Int64
+	return func(ctx context.Context) (*api.Top, error) {
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(ctx, max(least, time.Duration(next.Load())))
+		defer cancel()
+		t, err := fetch(ctx)
+		next.Store(int64(min(2*time.Since(began), maxTopTimeout)))
+		return t, err
+	}
+}
 
 // topPlain prints pictures one after the other; the first needs two answers, since rates are differences.
 func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (*api.Top, error)) error {

@@ -20,7 +20,7 @@ import (
 )
 
 // topLimit bounds an answer: that of some hundred thousand queues.
-const topLimit = 64 << 20
+const topLimit = 256 << 20
 
 // Top returns the current activity. It fetches only the queues that have changed since the last result.
 func (c *Client) Top(ctx context.Context, last *Top) (*Top, error) {
