@@ -151,7 +151,8 @@ func (m *matrix) commandTable() string {
 	for _, r := range m.out.order {
 		if r.Metric == metricMultiple {
 			seconds := m.out.order[m.out.at[resultKey(r.Peer, r.Work, metricSeconds)]].Value
-			fmt.Fprintf(&b, "| %s | %.2f | %s | %.1f (%.1f–%.1f) |\n", r.Work, seconds, r.Note, r.Value, slices.Min(r.Samples), slices.Max(r.Samples))
+			fmt.Fprintf(&b, "| %s | %.2f | %s | %.1f (%.1f–%.1f) |\n", r.Work, seconds, r.Note, r.Value,
+				slices.Min(r.Samples), slices.Max(r.Samples))
 		}
 	}
 	return b.String()

@@ -165,9 +165,10 @@ func (r *commandRun) console(action, body string) time.Duration {
 
 // adminClient sends requests to the local socket of the queue manager in a data directory.
 func adminClient(dir string) *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableCompression: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+	dial := func(context.Context, string, string) (net.Conn, error) {
 		return net.Dial("unix", filepath.Join(dir, qmgrdName, "admin.sock"))
-	}}}
+	}
+	return &http.Client{Transport: &http.Transport{DisableCompression: true, DialContext: dial}}
 }
 
 // applicationScript defines a queue, an authority record and a subscription for each of n applications.
@@ -200,12 +201,14 @@ func (r *commandRun) scriptCommands() {
 		defined(prefix)
 		return took
 	})
-	r.compare("`runmqsc` with a mixed script of "+separated(3*n)+" commands", sorted, applicationScript("MIXED", n, false), "runmqsc", qmgrdName)
+	r.compare("`runmqsc` with a mixed script of "+separated(3*n)+" commands", sorted,
+		applicationScript("MIXED", n, false), "runmqsc", qmgrdName)
 	defined("MIXED")
 	script := r.file("applied.mqsc", applicationScript("APPLIED", n, false))
 	r.compare("`apply` of such a script", sorted, "", "qmgrd", "apply", qmgrdName, script)
 	defined("APPLIED")
-	r.compare("`apply --dry-run` finds nothing left to change", sorted, "", "qmgrd", "apply", qmgrdName, script, "--dry-run") // or exits with 2
+	// A dry run fails, with exit code 2, if it finds a change.
+	r.compare("`apply --dry-run` finds nothing left to change", sorted, "", "qmgrd", "apply", qmgrdName, script, "--dry-run")
 }
 
 // storeCommands works on the stopped queue manager, and finally restores its backup.

@@ -132,7 +132,9 @@ func listingLines(command string, keys []string, objects []map[string]any, hideS
 	}
 	rows, names := rowNumbers(count), cells[keys[0]]
 	slices.SortStableFunc(rows, func(a, b int) int { return strings.Compare(names.text(a), names.text(b)) })
-	keys = append(keys[:1:1], slices.DeleteFunc(slices.Clone(keys[1:]), func(key string) bool { return count > 0 && cells[key].isBlank() })...)
+	keys = append(keys[:1:1], slices.DeleteFunc(slices.Clone(keys[1:]), func(key string) bool {
+		return count > 0 && cells[key].isBlank()
+	})...)
 	lines, omitted := cells.layOut(keys, rows, width)
 	var notes []string
 	footer := fmt.Sprintf("Rows: %d", len(rows))

@@ -86,9 +86,11 @@ func TestTableOfRowsWithDifferentAttributes(t *testing.T) {
 		view view
 		want string
 	}{
-		{view{sort: "curdepth", descending: true}, "QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nB      10\nC      9\n" +
-			"E      9                 a,b\nRows: 5\ndone\n"},
-		{view{filters: []filter{{"target", "NE", "y"}}}, "QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nRows: 2, hidden: 3\ndone\n"},
+		{view{sort: "curdepth", descending: true},
+			"QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nB      10\nC      9\n" +
+				"E      9                 a,b\nRows: 5\ndone\n"},
+		{view{filters: []filter{{"target", "NE", "y"}}},
+			"QUEUE  CURDEPTH  TARGET  NAMES\nA                x\nD                x\nRows: 2, hidden: 3\ndone\n"},
 	} {
 		var out strings.Builder
 		err := (&tableWriter{view: &c.view, out: &out}).show(func(replies io.Writer) error {

@@ -42,7 +42,8 @@ func TestCostFollowsTheNumberOfDefinitions(t *testing.T) {
 		"a profile for each channel": {svrconn + " MCAUSER=u#", "CHLAUTH R# CHLAUTH=*C# TYPE=ADDRESSMAP ADDRESS=host# USERSRC=CHANNEL"},
 		"users for all channels":     {svrconn, "CHLAUTH R# CHLAUTH=* TYPE=USERMAP CLNTUSER=x# USERSRC=MAP MCAUSER=u#"},
 		"addresses for all channels": {svrconn, "CHLAUTH R# CHLAUTH=* TYPE=ADDRESSMAP ADDRESS=host# USERSRC=CHANNEL"},
-		"partners for all receivers": {"CHANNEL(RCVR) C# CHLTYPE=RCVR", "CHLAUTH R# CHLAUTH=* TYPE=QMGRMAP QMNAME=Q# USERSRC=MAP MCAUSER=u#"},
+		"partners for all receivers": {"CHANNEL(RCVR) C# CHLTYPE=RCVR",
+			"CHLAUTH R# CHLAUTH=* TYPE=QMGRMAP QMNAME=Q# USERSRC=MAP MCAUSER=u#"},
 	} {
 		allocations := func(n int) float64 {
 			in := inputOf(t, n, append(lines, mayConnect)...)

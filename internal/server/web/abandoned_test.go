@@ -43,7 +43,8 @@ func (c *leavingCaller) Err() error {
 // allocationsOf serves a request, and counts the allocations as a measure of its work.
 func allocationsOf(ctx context.Context, s *Server, route, body string) (n uint64, w *httptest.ResponseRecorder) {
 	method, path, _ := strings.Cut(route, " ")
-	r := httptest.NewRequestWithContext(exchange.WithIdentity(ctx, auth.System("mqm")), method, "http://localhost"+path, strings.NewReader(body))
+	ctx = exchange.WithIdentity(ctx, auth.System("mqm"))
+	r := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("ibm-mq-rest-csrf-token", "")
 	r.Header.Set("Content-Type", "application/json")
 	if strings.HasPrefix(body, "DISPLAY") {
@@ -95,7 +96,8 @@ func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 	s.opt.Apply, s.opt.FlowAdmin = apply.New(m, s.opt.Diff), noFlows{}
 	s.opt.SecurityFindings = func(ctx context.Context) ([]audit.Finding, error) {
 		definitions := append(m.Definitions("*", objdef.ClassChannel), m.QmgrDef())
-		return audit.Check(ctx, audit.Input{Definitions: definitions, Account: func(string) auth.Account { return auth.Account{} }, Users: auth.NewUsers()})
+		return audit.Check(ctx, audit.Input{Definitions: definitions,
+			Account: func(string) auth.Account { return auth.Account{} }, Users: auth.NewUsers()})
 	}
 	scripts, err := json.Marshal([]diff.Script{{Name: "queues", Text: []byte(script.String())}})
 	if err != nil {
