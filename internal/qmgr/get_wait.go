@@ -33,8 +33,8 @@ func (g *getting) waitKind() waitKind {
 func (g *getting) waitFor(ctx context.Context, w *waiter) waitResult {
 	var timer clock.Timer
 	if !g.until.IsZero() {
-		d := g.until.Sub(g.c.m.opt.Clock.Now())
-		timer = g.c.m.opt.Clock.AfterFunc(d, func() { g.q.endWait(w, mqi.MQRC_NO_MSG_AVAILABLE) })
+		q, clk := g.q, g.c.m.opt.Clock // the timer can fire after the get has ended
+		timer = clk.AfterFunc(g.until.Sub(clk.Now()), func() { q.endWait(w, mqi.MQRC_NO_MSG_AVAILABLE) })
 		defer timer.Stop()
 	}
 	if remark := g.unmarkTimer(w); remark != nil {
