@@ -24,7 +24,7 @@ func (d *daemon) openHistory(context.Context) error {
 	if d.sim.Ready == nil { // in a simulation, each virtual second would cost a system call
 		d.history.Watch()
 	}
-	if d.opt.Embedded { // no exit ends the write, and the program is about to remove the directory or to start again
+	if d.opt.Embedded && d.opt.Temporary == nil { // in a simulation or a test's node, a stop must not depend on the scheduler
 		d.atEnd(d.history.Close)
 	}
 	return nil

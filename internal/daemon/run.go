@@ -17,7 +17,11 @@ func Run(ctx context.Context, o Options) error {
 	d.startController()
 	defer d.opt.Controller.End() // after the lock and the files are released
 	d.start(ctx)
-	return d.finish()
+	err := d.finish()
+	if o.Embedded { // the queue manager has ended, but no exit frees its directory from a write that is in progress
+		err = errors.Join(err, d.history.Close())
+	}
+	return err
 }
 
 func (d *daemon) start(ctx context.Context) {
