@@ -385,6 +385,28 @@ func TestPublicationMeetsSubscriptionWhoseQueueIsNotDurable(t *testing.T) {
 	}
 }
 
+func TestSubscriptionWhoseQueueIsRefusedTakesNothingFromLowerLevels(t *testing.T) {
+	for _, level := range []string{"SUBLEVEL(1)", "SUBLEVEL(5)"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			w.run(root, "DEFINE QLOCAL(LOWER)", "DEFINE SUB(LOWER) TOPICSTR('c') DEST(LOWER) SUBLEVEL(0)")
+			last := submit(t.Context(), t, executor.For(w.m).NewScript(root), "DEFINE QLOCAL(Q) DESCR(REFUSED)",
+				"DEFINE SUB(S) TOPICSTR('c') DEST(Q) "+level)
+			od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+			od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, "c"
+			if err := w.conn.Put1(t.Context(), &od, &md, &pmo, []byte("live")); err != nil {
+				t.Errorf("%s: %v", level, err)
+			}
+			if reply := last.Wait(t.Context()); reply.RC != mqi.MQRC_UNKNOWN_OBJECT_NAME {
+				t.Errorf("%s: the reply has reason %d", level, reply.RC)
+			}
+			if !slices.Contains(w.state(), `LOWER holds "live"`) {
+				t.Errorf("%s: the publication is lost", level)
+			}
+		})
+	}
+}
+
 func TestInterruptedCommandDoesNotUseWithdrawnAuthority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
