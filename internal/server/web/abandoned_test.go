@@ -3,7 +3,9 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -71,6 +73,40 @@ func (duplexRecorder) EnableFullDuplex() error { return nil }
 type noFlows struct{ FlowAdmin }
 
 func (noFlows) BeginScript(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+
+// A caller that closes only its sending half ends the request's context, and still reads the reply.
+func TestInterruptedExportDoesNotLookComplete(t *testing.T) {
+	s := newServer(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, leave := context.WithCancel(exchange.WithIdentity(r.Context(), auth.System("mqm")))
+		defer leave()
+		s.http.Handler.ServeHTTP(afterWrite{w, leave}, r.WithContext(ctx))
+	}))
+	defer server.Close()
+	reply, err := http.Get(server.URL + "/qmgrd/export?all=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	script, err := io.ReadAll(reply.Body)
+	if reply.StatusCode != http.StatusOK || !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("status %d, error %v, and the script ends with %q", reply.StatusCode, err, script[max(0, len(script)-200):])
+	}
+}
+
+// afterWrite sends each write at once, and then calls a function.
+type afterWrite struct {
+	http.ResponseWriter
+	then func()
+}
+
+func (w afterWrite) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w afterWrite) Write(p []byte) (int, error) {
+	defer w.then()
+	n, err := w.ResponseWriter.Write(p)
+	return n, errors.Join(err, http.NewResponseController(w.ResponseWriter).Flush())
+}
 
 func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 	testtier.Long(t)

@@ -418,13 +418,16 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// fail writes a Problem.
+// fail writes a Problem. If the reply has begun, it breaks the connection instead, so that the reader does not take a part for the whole.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := exchange.ProblemOf(err)
 	probe := r.URL.Path == api.ReadyPath || r.URL.Path == api.HealthPath // it must not wait for a log on a disk that hangs
 	abandoned := r.Context().Err() != nil && errors.Is(err, context.Canceled)
 	if p.Status >= http.StatusInternalServerError && p.Status != http.StatusNotImplemented && !probe && !abandoned {
 		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", exchange.IdentityOf(r).User).Msg("request failed")
+	}
+	if exchange.Begun(w) {
+		panic(http.ErrAbortHandler)
 	}
 	if p.Status == http.StatusUnauthorized {
 		challenge(w, r)
