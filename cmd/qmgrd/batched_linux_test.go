@@ -11,10 +11,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 // endpoint is where a tool takes its messages from, or where it leaves them.
@@ -133,6 +135,7 @@ func runBatchedTools(t *testing.T, place batchPlace, long bool) {
 type batchRig struct {
 	remoteRig
 	batchPlace
+	address     string // of the listener
 	connect     string // the flags
 	disposition string // of FROM and TO
 }
@@ -140,7 +143,7 @@ type batchRig struct {
 func newBatchRig(t *testing.T, place batchPlace) batchRig {
 	address := testnet.FreeAddr(t)
 	_, port, _ := strings.Cut(address, ":")
-	r := batchRig{batchPlace: place, connect: "--channel APP --connect " + address,
+	r := batchRig{batchPlace: place, address: address, connect: "--channel APP --connect " + address,
 		remoteRig: remoteRig{t: t, data: t.TempDir(), home: t.TempDir(), program: place.server}}
 	r.env = []string{"MQSERVER=APP/TCP/127.0.0.1(" + port + ")"}
 	t.Cleanup(func() { testnet.KillAll(r.data) })
@@ -440,6 +443,46 @@ func (b *batchRun) checkDoubt() {
 		from, to = b.count-len(b.stayed)+1, len(b.arrived)
 	}
 	b.want("it names the messages in doubt", from > to || first <= from && to <= last)
+}
+
+// A refused publication looks like a full queue, and later ones are accepted. So there is always a gap, whose cause the backout removes.
+func TestTransferRepeatsAUnitOfWorkWithAGap(t *testing.T) {
+	testtier.Long(t)
+	rig := newBatchRig(t, batchPlace{})
+	rig.mqsc("DEFINE QALIAS(PUBLISH) TARGTYPE(TOPIC) TARGET(TO)")
+	for _, connections := range []int{1, 2} {
+		t.Run(fmt.Sprint(connections, " connections"), func(t *testing.T) {
+			b, ctx, backouts := &batchRun{batchRig: rig}, t.Context(), 0
+			b.t = t
+			b.prepare(batchedCount, badMessage+64, "ALTER QLOCAL(TO) MAXMSGL(40000)") // beyond the first puts of its unit of work
+			var conns []*mq.Conn
+			for range connections {
+				conn, err := mq.Connect(ctx, mq.Options{Addr: rig.address, Channel: "APP"})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer conn.Close()
+				conns = append(conns, conn)
+			}
+			in, out := conns[0], conns[connections-1]
+			from, fromErr := in.Open(ctx, "FROM", mq.Input)
+			to, toErr := out.Open(ctx, "PUBLISH", mq.Output)
+			if err := cmp.Or(fromErr, toErr); err != nil {
+				t.Fatal(err)
+			}
+			move := qload.Transfer{FromQueue: from, Remove: true, ToQueues: []*mq.Queue{to}, Batch: 200, OneConnection: in == out,
+				Commit: func() error { return cmp.Or(out.Commit(ctx), in.Commit(ctx)) },
+				Backout: func() error {
+					backouts++
+					b.mqsc("ALTER QLOCAL(TO) MAXMSGL(100000)")
+					return out.Backout(ctx)
+				}}
+			if err := move.Run(ctx); err != nil || backouts != 1 || move.Read != move.Written || move.Read.Messages != batchedCount {
+				t.Errorf("read %v and wrote %v with %d backouts: %v", move.Read, move.Written, backouts, err)
+			}
+			b.check(outcome{}, false)
+		})
+	}
 }
 
 func TestPipedPutDeliversEachLineBeforeTheNext(t *testing.T) {
