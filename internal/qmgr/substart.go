@@ -43,7 +43,7 @@ func newSubStart(gate Gate) *subStart {
 	return &subStart{gate: gate, known: make(chan struct{}), early: map[string]*earlyCopy{}}
 }
 
-// startOf returns nil unless the subscription is being created.
+// startOf returns nil once the subscription has been created.
 func startOf(s *pubsub.Sub) *subStart { return s.Owner.(*subState).start.Load() }
 
 func (st *subStart) locked(f func()) {
@@ -190,5 +190,4 @@ func (subs *Subscriptions) endStart(s *pubsub.Sub, u *uow) {
 		hidden.show(subs.m, subs.m.opt.Clock.Now())
 		u.cause(hidden.unlatched)
 	}
-	s.Owner.(*subState).start.Store(nil)
 }
