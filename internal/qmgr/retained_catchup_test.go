@@ -526,6 +526,68 @@ func TestSubscriberEndsOnTheClearOfAnMQTTClient(t *testing.T) {
 	}
 }
 
+func TestStartRemovesStoredClearsThatNobodyNeeds(t *testing.T) {
+	stored := func(r till) (entries int) {
+		r.check(r.m.SubmitState(StateEntry{Table: store.TableMeta, Key: []byte("flush")}).Wait(bg))
+		r.check(r.m.RangeState(store.TableMeta, []byte(clearPrefix), func(_, _ []byte) error { entries++; return nil }))
+		return entries
+	}
+	missClear := func(r till) {
+		r.retain("p/a", "1 2 3 4", persistent)
+		r.clearAsMQTT("p/a")
+	}
+	for name, c := range map[string]struct {
+		deadQueue     string
+		story         func(till)
+		before, after int
+	}{
+		"it has arrived": {"' '", func(r till) {
+			missClear(r)
+			r.expect("1 2 3 4")
+			r.expectBodies("")
+			r.expectCaughtUp()
+		}, 1, 0},
+		"a value has replaced it": {"DLQ", func(r till) {
+			missClear(r)
+			r.expect("1 2 3 4")
+			r.retain("p/a", "5", persistent)
+			r.expect("5")
+			r.expectCaughtUp()
+		}, 1, 0},
+		"it is beyond the bound": {"DLQ", func(r till) {
+			head := msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})
+			r.m.SubmitState(StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{clearVersion}})
+			for i := range 5 {
+				topic := strings.Repeat("x", missed.MaxBytes/4-1000+i)
+				r.m.SubmitState(clearEntry(topic, missed.Clear{Head: head}))
+			}
+		}, 5, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTill(t, "ALTER QMGR DEADQ("+c.deadQueue+")")
+			c.story(r)
+			before := stored(r)
+			r.restart(store.Immediate)
+			if after := stored(r); before != c.before || after != c.after {
+				t.Errorf("%d entries became %d, want %d and %d", before, after, c.before, c.after)
+			}
+		})
+	}
+}
+
+func TestKeptClearIsEncodedOnceForAllSubscribers(t *testing.T) {
+	r := newTill(t)
+	for i := range 50 {
+		r.ok(fmt.Sprintf("DEFINE SUB(S%d) TOPICSTR('wide') DEST(DLQ)", i))
+	}
+	allocations := func() float64 { return testing.AllocsPerRun(10, func() { r.clearAsMQTT("wide") }) }
+	ordinary := allocations()
+	r.m.subs.catchUp.deadLettered.Store(true)
+	if kept := allocations(); kept >= ordinary+50 {
+		t.Errorf("a clear has %v allocations, and %v once it is kept", ordinary, kept)
+	}
+}
+
 func FuzzStoredClear(f *testing.F) {
 	f.Add(clearEntry("p/a", missed.Clear{Number: 7, Head: msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})}).Value)
 	f.Fuzz(func(t *testing.T, value []byte) {

@@ -50,7 +50,7 @@ func (subs *Subscriptions) fallBehind(s *pubsub.Sub, topic string) *missed.Copy 
 // noteFate follows the put of a copy. tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
 func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
 	if result == copyQueued || result == copyHandedOff {
-		if p.clears && c.m.subs.catchUp.deadLettered.Load() && getsRetained(s) && c.tracksCopies() {
+		if p.clears && !p.clearKept && c.m.subs.catchUp.deadLettered.Load() && getsRetained(s) && c.tracksCopies() {
 			c.keepClear(p)
 		}
 		return

@@ -69,22 +69,41 @@ func (subs *Subscriptions) loadClears() error {
 		c.clears.Set(last)
 	}
 	c.clears.TakeChanges()
+	subs.deleteForgottenClears(stored)
 	return subs.m.RangeState(store.TableMeta, []byte(deadLetteredKey), func(_, _ []byte) error {
 		c.deadLettered.Store(true)
 		return nil
 	})
 }
 
+// deleteForgottenClears removes the entries beyond the bound, whose deletion a full disk or a stop has prevented.
+func (subs *Subscriptions) deleteForgottenClears(stored []missed.Clear) {
+	var entries []StateEntry
+	for _, last := range stored {
+		if _, kept := subs.catchUp.clears.Of(last.Topic); !kept {
+			entries = append(entries, clearEntry(last.Topic, missed.Clear{}))
+		}
+	}
+	if len(entries) > 0 {
+		subs.m.SubmitState(entries...)
+	}
+}
+
 // renumberClears follows the lowering of the markers, because the numbers of nonpersistent publications are used again after a start.
-// A clear below all stored markers gets 0, so that no later marker covers it.
+// A clear below all stored markers gets 0, so that no later marker covers it. It is removed if no dead letter can need it either.
 func (subs *Subscriptions) renumberClears(markers map[string]uint64) {
 	c, next := &subs.catchUp, subs.retain.Last()+1
 	lowest := ^uint64(0)
 	for _, first := range markers {
 		lowest = min(lowest, first)
 	}
-	for _, topic := range c.clears.Since(1) {
+	for _, topic := range c.clears.Since(0) {
 		last, _ := c.clears.Of(topic)
+		_, replaced := subs.tree.RetainedRefOf(topic)
+		if last.Number < lowest && (replaced || !c.deadLettered.Load()) {
+			c.clears.Forget(topic)
+			continue
+		}
 		if last.Number < lowest {
 			last.Number = 0
 		}
@@ -132,6 +151,7 @@ func (c *copier) keepClear(p *publication) []byte {
 	}
 	last := missed.Clear{Topic: p.topic, Number: subs.retain.Last() + 1, Head: msghead.Encode(&head)}
 	subs.catchUp.clears.Set(last)
+	p.clearKept = true
 	if c.writing {
 		clearEntry(p.topic, last).addTo(&c.u.tx)
 	} else {
