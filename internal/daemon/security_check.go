@@ -47,7 +47,11 @@ func CheckSecurity(ctx context.Context, dataDir, qm string) ([]audit.Finding, er
 		return nil, err
 	}
 	var in audit.Input
-	if in.Definitions, err = d.storedDefinitions(audit.Classes); err != nil {
+	err = d.readStore(func(st store.Store) (err error) {
+		in.Definitions, err = catalog.Read(st, dir, audit.Classes...)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	if in.QueueManager() == nil {
@@ -68,26 +72,25 @@ func IssuerWarnings(dataDir, qm string) (warnings []string) {
 	return warnings
 }
 
-// storedDefinitions locks the directory, which may create files and must therefore be done by its owner.
-func (s *security) storedDefinitions(classes []objdef.Class) ([]*objdef.Def, error) {
+// readStore locks the directory, which may create files and must therefore be done by its owner.
+func (s *security) readStore(read func(store.Store) error) error {
 	if info, err := os.Stat(s.dir); err != nil {
-		return nil, err
+		return err
 	} else if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != os.Geteuid() {
-		return nil, fmt.Errorf("%s belongs to uid %d: run the command as that user, or start the queue manager first", s.dir, owner)
+		return fmt.Errorf("%s belongs to uid %d: run the command as that user, or start the queue manager first", s.dir, owner)
 	}
 	l, err := qmdir.Lock(s.dir, s.opt.Name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer l.Close()
 	o := qmdir.StoreOptions(s.dir, s.cfg)
 	o.ReadOnly = true
 	st, err := store.Open(o)
 	if err != nil {
-		return nil, s.storeError(err)
+		return s.storeError(err)
 	}
-	defs, err := catalog.Read(st, s.dir, classes...)
-	return defs, errors.Join(err, st.Close(store.Preempt, nil))
+	return errors.Join(read(st), st.Close(store.Preempt, nil))
 }
 
 // checkSecurity judges the configuration of the running queue manager.

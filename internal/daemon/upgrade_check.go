@@ -8,19 +8,24 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/upgradecheck"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // UpgradeWarnings says what this release will refuse in the configuration of a stopped queue manager. It has nothing to say once this
@@ -36,11 +41,18 @@ func UpgradeWarnings(dataDir, qm string) ([]string, error) {
 	}
 	s := &security{process: &process{opt: Options{Name: qm}, dir: dir, cfg: cfg, clk: clock.Real(), log: new(zerolog.Nop())}}
 	in := upgradecheck.Input{Config: &cfg}
-	in.Users, err = qmdir.ReadUsers(dir)
+	var users []byte
+	err = s.readStore(func(st store.Store) (err error) {
+		in.Definitions, err = catalog.Read(st, dir, upgradecheck.Classes...)
+		if err == nil {
+			users, err = usersInEffect(dir, st)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	in.Definitions, err = s.storedDefinitions(upgradecheck.Classes)
+	in.Users, err = auth.ParseUsers(users)
 	if err != nil {
 		return nil, err
 	}
@@ -52,9 +64,24 @@ func UpgradeWarnings(dataDir, qm string) ([]string, error) {
 	_ = keys.Load(strings.TrimSpace(qmgr.Get("SSLKEYR")), "") // keys that cannot be read let nobody log in before the upgrade either
 	in.HasKeys, in.KeySubstitution = keys.Trusts(), keys.Substitution()
 
-	scripts, scriptErr := failingRestrictions(dir, qm, in.Definitions)
-	groups, groupErr := newlyEffectiveGroups(dir)
-	return append(append(upgradecheck.Warnings(in), scripts...), groups...), errors.Join(scriptErr, groupErr)
+	scripts, err := failingRestrictions(dir, qm, in.Definitions)
+	return slices.Concat(upgradecheck.Warnings(in), scripts, newlyEffectiveGroups(users)), err
+}
+
+// usersInEffect returns the text of the users file, which a replicated queue manager has in its store.
+func usersInEffect(dir string, st store.Store) ([]byte, error) {
+	replicated, err := nativeha.IsReplicated(dir)
+	if err != nil {
+		return nil, err
+	}
+	if replicated {
+		return nativeha.StoredUsers(st)
+	}
+	text, err := readIfRegular(qmdir.UsersFile(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return text, err
 }
 
 // failingRestrictions names the commands of the automatic scripts that failed at the last start, and would now stop it.
@@ -100,9 +127,13 @@ var loggedFailure = regexp.MustCompile(`(?m)^AMQ8940E: ((.+?):\d+): (.*)`)
 func failedAtLastStart(dir string) (failedCommands, error) {
 	const ready = "\nAMQ5051I: "
 	failed := failedCommands{reasons: map[string]string{}}
-	log, err := os.ReadFile(filepath.Join(dir, qmdir.ErrorsDir, "AMQERR01.LOG"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return failed, err
+	var log []byte
+	for _, name := range []string{"AMQERR03.LOG", "AMQERR02.LOG", "AMQERR01.LOG"} { // a long run has moved its start to an older file
+		part, err := os.ReadFile(filepath.Join(dir, qmdir.ErrorsDir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return failed, err
+		}
+		log = append(log, part...)
 	}
 	beforeLast, _, _ := bytes.CutLast(log, []byte(ready))
 	seen := map[string]bool{}
@@ -117,11 +148,7 @@ func failedAtLastStart(dir string) (failedCommands, error) {
 }
 
 // newlyEffectiveGroups names the lines of the users file with a blank or a comment in their groups, which used to be part of a name.
-func newlyEffectiveGroups(dir string) (warnings []string, err error) {
-	text, err := readIfRegular(qmdir.UsersFile(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
+func newlyEffectiveGroups(text []byte) (warnings []string) {
 	for line := range strings.Lines(textfile.DecodeLegacy(text)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(fields) == 3 && !strings.HasPrefix(fields[0], "#") && strings.ContainsFunc(fields[2], textfile.IsSpace) {
@@ -129,5 +156,5 @@ func newlyEffectiveGroups(dir string) (warnings []string, err error) {
 				"If that is not intended, correct the users file", fields[0], fields[2]))
 		}
 	}
-	return warnings, err
+	return warnings
 }
