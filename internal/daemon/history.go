@@ -24,7 +24,7 @@ func (d *daemon) openHistory(context.Context) error {
 	if d.sim.Ready == nil { // in a simulation, each virtual second would cost a system call
 		d.history.Watch()
 	}
-	if d.opt.Embedded && d.opt.Temporary == nil { // in a simulation or a test's node, a stop must not depend on the scheduler
+	if !d.opt.EndsProcess && d.opt.Temporary == nil { // in a simulation or a test's node, a stop must not depend on the scheduler
 		d.atEnd(d.history.Close)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -91,7 +92,7 @@ func TestStopDoesNotWaitForTheHistoryWhoseWriteKeepsTheDirectory(t *testing.T) {
 	for _, standby := range []bool{false, true} {
 		data, disk := createShared(t), newTestDisk(ampleDisk)
 		dir := paths.Dir(data, "QM1")
-		o := Options{Name: "QM1", DataDir: data, Standby: standby, StandbyLog: io.Discard, Log: io.Discard, historyFS: disk}
+		o := Options{Name: "QM1", DataDir: data, Standby: standby, StandbyLog: io.Discard, Log: io.Discard, historyFS: disk, EndsProcess: true}
 		d, ctx := newDaemon(t.Context(), o)
 		d.start(ctx)
 		recordPut(t, d)
@@ -118,6 +119,22 @@ func TestStopDoesNotWaitForTheHistoryWhoseWriteKeepsTheDirectory(t *testing.T) {
 		if !hasGap(startDaemon(t, o).history.Reader(t.Context())) {
 			t.Error("the next start states no gap")
 		}
+	}
+}
+
+func TestRunGivesTheDirectoryBackToAProgramThatGoesOn(t *testing.T) {
+	data, disk := createShared(t), newTestDisk(ampleDisk)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	disk.hanging.Store(true)
+	err := Run(ctx, Options{Name: "QM1", DataDir: data, Log: io.Discard, historyFS: disk, Ready: func() {
+		<-disk.hung
+		stop()
+		time.AfterFunc(500*time.Millisecond, func() { close(disk.resume) })
+	}})
+	locked, lockErr := qmdir.Locked(paths.Dir(data, "QM1"))
+	if locked || err != nil || lockErr != nil {
+		t.Errorf("locked is %v after Run: %v, %v", locked, err, lockErr)
 	}
 }
 

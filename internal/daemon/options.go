@@ -67,6 +67,8 @@ type Options struct {
 	AcceptLoss bool
 	// Embedded leaves the garbage collector to the program that hosts the queue manager.
 	Embedded bool
+	// EndsProcess says that the process exits, or is replaced, after Run. Otherwise Run waits until the history has left the directory.
+	EndsProcess bool
 	// Alarm, if it is set, replaces the memory alarm of the process with one whose level the caller sets.
 	Alarm *alarm.Alarm
 	// Temporary is nil unless the queue manager is one for tests.

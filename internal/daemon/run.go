@@ -18,7 +18,7 @@ func Run(ctx context.Context, o Options) error {
 	defer d.opt.Controller.End() // after the lock and the files are released
 	d.start(ctx)
 	err := d.finish()
-	if o.Embedded { // the queue manager has ended, but no exit frees its directory from a write that is in progress
+	if !o.EndsProcess { // the queue manager has ended, but no exit frees its directory from a write that is in progress
 		err = errors.Join(err, d.history.Close())
 	}
 	return err
