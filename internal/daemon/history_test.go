@@ -92,7 +92,8 @@ func TestStopDoesNotWaitForTheHistoryWhoseWriteKeepsTheDirectory(t *testing.T) {
 	for _, standby := range []bool{false, true} {
 		data, disk := createShared(t), newTestDisk(ampleDisk)
 		dir := paths.Dir(data, "QM1")
-		o := Options{Name: "QM1", DataDir: data, Standby: standby, StandbyLog: io.Discard, Log: io.Discard, historyFS: disk, EndsProcess: true}
+		o := Options{Name: "QM1", DataDir: data, Standby: standby, StandbyLog: io.Discard, Log: io.Discard, historyFS: disk}
+		o.EndsProcess = true
 		d, ctx := newDaemon(t.Context(), o)
 		d.start(ctx)
 		recordPut(t, d)

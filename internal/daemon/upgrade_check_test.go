@@ -17,7 +17,8 @@ import (
 // wantUpgradeWarning checks a queue manager as if 0.9.0 had stopped it.
 func wantUpgradeWarning(t *testing.T, data, want string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(paths.Dir(data, "QM1"), qmdir.StateName), []byte(`{"status":"Ended normally"}`), 0o600); err != nil {
+	err := os.WriteFile(filepath.Join(paths.Dir(data, "QM1"), qmdir.StateName), []byte(`{"status":"Ended normally"}`), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	warnings, err := UpgradeWarnings(data, "QM1")
@@ -35,7 +36,8 @@ func TestUpgradeCheckReadsTheUsersOfAReplicatedQueueManager(t *testing.T) {
 	}
 	var tx store.Tx
 	tx.Set(store.TableMeta, []byte("nativeha.users"), []byte(strings.Replace(string(users.Format()), ":apps", ":apps, mqm", 1)))
-	if err := errors.Join(st.Commit(t.Context(), &tx), st.Close(store.Immediate, nil), store.Replicate(options, store.Applied{})); err != nil {
+	err = errors.Join(st.Commit(t.Context(), &tx), st.Close(store.Immediate, nil), store.Replicate(options, store.Applied{}))
+	if err != nil {
 		t.Fatal(err)
 	}
 	wantUpgradeWarning(t, data, `user "app" is now in every group`)
