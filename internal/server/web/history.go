@@ -60,8 +60,10 @@ func (s *Server) restrictHistory(r *http.Request, q history.Query) (history.Quer
 		return q, err
 	}
 	q.Sees = func(queue, topic string) bool {
-		if queue == "" {
-			return s.granted(id, access.Need{Type: "TOPIC", Topic: topic, Auth: auth.Subscribe})
+		if queue == "" { // as for MQSUB, any topic object at or above the topic string is enough
+			return slices.ContainsFunc(s.opt.Manager.Subscriptions().TopicPath(topic), func(object string) bool {
+				return s.granted(id, access.Need{Type: "TOPIC", Name: object, Topic: topic, Auth: auth.Subscribe})
+			})
 		}
 		return s.granted(id, access.Need{Type: "QUEUE", Name: queue, Auth: auth.Browse})
 	}

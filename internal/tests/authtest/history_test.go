@@ -39,6 +39,13 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(PAYROLL) GROUP('clerks') AUTHADD(PUT,GET,INQ,
 		get(403, "clerk", query)
 	}
 	get(400, "clerk", "/depth?queue=PAY*")
+	r.MQSC("DEFINE TOPIC(OTHER) TOPICSTR('other')\nSET AUTHREC OBJTYPE(TOPIC) PROFILE(OTHER) GROUP('clerks') AUTHADD(SUB)")
+	lacks(t, get(200, "clerk", "?topic=salaries"), `"op"`)
+	for _, object := range []string{"T", "SYSTEM.BASE.TOPIC"} {
+		r.MQSC("SET AUTHREC OBJTYPE(TOPIC) PROFILE(%s) GROUP('clerks') AUTHADD(SUB)", object)
+		contains(t, get(200, "clerk", "?topic=salaries"), "published")
+		r.MQSC("DELETE AUTHREC OBJTYPE(TOPIC) PROFILE(%s) GROUP('clerks')", object)
+	}
 }
 
 func TestChartNeedsTheAuthorityToBrowseItsQueues(t *testing.T) {
