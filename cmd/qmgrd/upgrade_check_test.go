@@ -20,6 +20,8 @@ DEFINE CHANNEL(GOOD.CLIENTS) CHLTYPE(SVRCONN) MCAUSER('app') SSLCIPH(ANY_TLS13)
 DEFINE CHANNEL(OLD.PARTNER) CHLTYPE(RCVR)
 DEFINE CHANNEL(GOOD.PARTNER) CHLTYPE(RCVR) MCAUSER('partner')
 DEFINE CHANNEL(GOOD.MAPPED) CHLTYPE(RCVR)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(SYSTEM.ADMIN.COMMAND.QUEUE) PRINCIPAL('partner') AUTHADD(PUT)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(SYSTEM.ADMIN.COMMAND.QUEUE) PRINCIPAL('app') AUTHADD(PUT)
 SET CHLAUTH('GOOD.MAP*') TYPE(QMGRMAP) QMNAME(QM2) MCAUSER('partner')
 SET CHLAUTH(GOOD.CLIENTS) TYPE(ADDRESSMAP) ADDRESS('2001:db8::*') USERSRC(NOACCESS)
 DEFINE QLOCAL(IN)
@@ -81,7 +83,7 @@ func TestCheckFindsTheStepsOfAnUpgrade(t *testing.T) {
 	steps := []string{`asserts a user.*: "OLD.ASSERTED"\.`, `without TLS: "OLD.PLAIN"\.`, `initiation queue: "OLD.PARTNER"\.`,
 		`ambiguous.*"2001:db8::\*"`, `inserts.*"OLD.\+QMNAME\+"\.`, `"OLD.DEAD" no longer starts: node IN`,
 		`"OLD.DEAD" no longer starts: no wire leads`, `reply only.*"OLD.REPLY"\.`, `auto.mqsc": the command on line 2 restricts`,
-		`user "app" is now in every group of "apps, mqm"`}
+		`any command: "partner"\.`, `user "app" is now in every group of "apps, mqm"`}
 	wantWarnings(steps...)
 	if got := r.run("qmgrd start QM1 --detach", ""); got.code == 0 {
 		t.Fatalf("the script did not stop the start: %v", got)

@@ -67,6 +67,30 @@ func (c *checker) checkPartners(qmgr *objdef.Def) {
 			"If one must, choose the channel's user with MCAUSER or a CHLAUTH record")
 }
 
+// checkCommandGrants finds the users of receivers who may run any command, as they had to for qmgrd network.
+func (c *checker) checkCommandGrants() {
+	receiverUsers := map[string]bool{}
+	for _, d := range c.byClass[objdef.ClassChannel] {
+		if config.IsOneOf(d.Get("CHLTYPE"), "RCVR", "RQSTR", "CLUSRCVR") {
+			receiverUsers[strings.TrimSpace(d.Get("MCAUSER"))] = true
+		}
+	}
+	for _, d := range c.byClass[objdef.ClassChlauth] {
+		if rule := access.RuleOf(d); rule.Type == "QMGRMAP" {
+			receiverUsers[rule.MCAUser] = true
+		}
+	}
+	var granted []string
+	for _, d := range c.byClass[objdef.ClassAuthrec] {
+		r := access.RecordOf(d)
+		if r.Profile == "SYSTEM.ADMIN.COMMAND.QUEUE" && r.Auths&auth.Put != 0 && r.EntityType == auth.Principal && receiverUsers[r.Entity] {
+			granted = append(granted, r.Entity)
+		}
+	}
+	c.warn(granted, "these users of receiving channels have PUT on SYSTEM.ADMIN.COMMAND.QUEUE, so their partners can run any command: %s. "+
+		"qmgrd network now needs only DSP on the queue manager; remove the PUT after the upgrade unless they administer this one")
+}
+
 func (c *checker) checkAddresses() {
 	var ambiguous []string
 	for _, d := range c.byClass[objdef.ClassChlauth] {

@@ -49,6 +49,7 @@ func Warnings(in Input) []string {
 		c.checkLogins(qmgr)
 		c.checkPartners(qmgr)
 	}
+	c.checkCommandGrants()
 	c.checkAddresses()
 	c.checkKeys()
 	c.checkFlows()
