@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 	"github.com/qmgrd/qmgrd/mq"
@@ -428,7 +429,7 @@ func (b *batchRun) kill(manager bool) {
 	b.t.Fatal("the tool was never interrupted")
 }
 
-// checkDoubt checks that put and get name each message whose outcome they do not know.
+// checkDoubt checks that put, get and dmpmqmsg name each message whose outcome they do not know.
 func (b *batchRun) checkDoubt() {
 	var first, last int
 	if named := regexp.MustCompile(`messages? (\d+)(?: to (\d+))? of the (in|out)put`).FindStringSubmatch(b.stderr); named != nil {
@@ -437,7 +438,7 @@ func (b *batchRun) checkDoubt() {
 	}
 	from, to := 1, 0 // the messages that a user who believes the report would get twice
 	switch {
-	case b.from == aStream:
+	case b.from == aStream, b.done == written && b.to == aQueue:
 		from, to = b.reported()+1, len(b.arrived)
 	case b.to == aStream && !b.copies:
 		from, to = b.count-len(b.stayed)+1, len(b.arrived)
@@ -505,5 +506,22 @@ func TestPipedPutDeliversEachLineBeforeTheNext(t *testing.T) {
 		if got := put.wait(); got.code != 0 {
 			t.Errorf("%s: %v", line, got)
 		}
+	}
+}
+
+func TestGetRemovesLittleForAReaderThatTakesOneLine(t *testing.T) {
+	b := &batchRun{batchRig: newBatchRig(t, batchPlace{})}
+	b.prepare(batchedCount, 0, "")
+	get := b.command("qmgrd get QM1 FROM " + b.connect)
+	output, err := get.StdoutPipe()
+	if err = cmp.Or(err, get.Start()); err != nil {
+		t.Fatal(err)
+	}
+	_, err = output.Read(make([]byte, 1<<16)) // as head does
+	output.Close()
+	_ = get.Wait() // its pipe is broken
+	testnet.Eventually(t, "the end of the connection", func() bool { return strings.Contains(b.mqsc("DISPLAY QSTATUS(FROM) ALL"), "IPPROCS(0)") })
+	if removed := batchedCount - b.queueDepth("FROM"); err != nil || removed > api.AckEvery {
+		t.Errorf("it removed %d messages: %v", removed, err)
 	}
 }

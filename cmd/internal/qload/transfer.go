@@ -204,7 +204,11 @@ func (t *Transfer) advance(ctx context.Context) error {
 	case t.Remove && len(t.fetched) > 0: // a commit would remove those too
 		return nil
 	case unitIsFull:
-		return t.commit(ctx)
+		err := t.commit(ctx)
+		if errors.As(err, new(CommitError)) {
+			return atMessage(t.Read, err)
+		}
+		return err
 	case len(t.ToQueues) == 0, t.usesCursor():
 		return t.write(ctx)
 	case !t.Remove && len(t.held)-t.put < maxFetched && t.heldBytes < putbatch.MaxBytes:
@@ -276,12 +280,17 @@ func (t *Transfer) release() {
 	t.held, t.readAt, t.heldBytes, t.put = t.held[:0], t.readAt[:0], 0, 0
 }
 
+// CommitError is a failure of Transfer.Commit. It concerns the messages after Done, up to Read.
+type CommitError struct{ error }
+
+func (e CommitError) Unwrap() error { return e.error }
+
 func (t *Transfer) commit(ctx context.Context) error {
 	if err := t.write(ctx); err != nil {
 		return err
 	}
 	if err := t.Commit(); err != nil {
-		return err
+		return CommitError{err}
 	}
 	t.Written = Count{t.Written.Messages + t.pending.Messages, t.Written.Bytes + t.pending.Bytes}
 	t.committed, t.pending = t.Read, Count{}

@@ -353,10 +353,22 @@ func (d *messageDump) copyMessages() error {
 	switch {
 	case errors.Is(err, mq.Reason(mqi.MQRC_SYNCPOINT_LIMIT_REACHED)):
 		return fmt.Errorf("%w; commit more often with -t", err)
+	case errors.As(err, new(qload.CommitError)) && interrupted(err) && t.Read.Messages > t.Done():
+		return d.inDoubt(err)
 	case err != nil && t.Done() > 0 && !t.Remove:
 		return fmt.Errorf("%w; continue with -r %d.. once that is fixed", err, t.Done()+1)
 	}
 	return err
+}
+
+// inDoubt adds to the error of a commit that got no reply which messages it may have committed.
+func (d *messageDump) inDoubt(err error) error {
+	first, last := int(d.transfer.Done()+1), int(d.transfer.Read.Messages)
+	err = fmt.Errorf("%w; later messages may have been written too: %s of the input", err, numbered(first, last))
+	if d.transfer.Remove {
+		return err
+	}
+	return fmt.Errorf("%w; if the output has them, continue with -r %d.., and otherwise with -r %d..", err, last+1, first)
 }
 
 func (d *messageDump) summarize(label string, files int, c qload.Count) {

@@ -158,7 +158,8 @@ func (t *mqiTaker) get(ctx context.Context, q *mq.Queue) error {
 	messages := make([]mq.Message, maxUnit)
 	for !t.full() {
 		pending := t.Received - t.Removed
-		o, wanted := t.options, maxUnit-pending
+		unit := min(max(api.AckEvery, t.Removed), maxUnit) // the first are short, because a reader such as head drops the rest of one
+		o, wanted := t.options, unit-pending
 		if t.count > 0 {
 			wanted = min(wanted, t.count-t.Received)
 		}
@@ -176,7 +177,7 @@ func (t *mqiTaker) get(ctx context.Context, q *mq.Queue) error {
 		case errors.Is(err, mq.NoMsgAvailable):
 			return nil
 		case err == nil:
-			if pending >= maxUnit {
+			if pending >= unit {
 				err = t.commit(ctx)
 			}
 		case errors.Is(err, mq.ConnectionBroken):
