@@ -17,7 +17,7 @@ const maxDestinations = 10_000
 // also be open for input with MQOO_SAVE_ALL_CONTEXT. After an error the caller must back out.
 func Retry(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) error {
 	r := Retrier{Conn: c, Source: in, Batch: c.NewBatch()}
-	return cmp.Or(r.One(ctx), r.Batch.Commit())
+	return cmp.Or(r.One(ctx, nil), r.Batch.Commit())
 }
 
 // Retrier retries the dead letters of one command with One, or checks them with Check.
@@ -30,10 +30,15 @@ type Retrier struct {
 }
 
 // One is Retry that leaves the commit to the batch. It does not try a destination again that has failed the authority check,
-// because each refusal is logged.
-func (r *Retrier) One(ctx context.Context) error {
-	// Browse first, because backing out the get of an ordinary message would raise its backout count.
-	d, to, err := r.browse(ctx, mover.Request{})
+// because each refusal is logged. browsed is the whole message, or nil if the caller has not read that.
+func (r *Retrier) One(ctx context.Context, browsed *mover.Message) (err error) {
+	if browsed == nil { // browse first, because backing out the get of an ordinary message would raise its backout count
+		browsed, err = r.browse(ctx, 0)
+		if err != nil {
+			return err
+		}
+	}
+	d, to, err := deadLetterOf(browsed)
 	if err = cmp.Or(err, r.results[to]); err != nil {
 		return err
 	}
@@ -54,7 +59,11 @@ func (r *Retrier) One(ctx context.Context) error {
 
 // Check says why One would fail, as far as opening the destination shows. It opens each destination once, and changes nothing.
 func (r *Retrier) Check(ctx context.Context) error {
-	_, to, err := r.browse(ctx, mover.Request{Limit: mqi.MQDLH_LENGTH_1})
+	m, err := r.browse(ctx, mqi.MQDLH_LENGTH_1)
+	if err != nil {
+		return err
+	}
+	_, to, err := deadLetterOf(m)
 	if err != nil {
 		return err
 	}
@@ -87,13 +96,13 @@ func (r *Retrier) remember(to mover.Destination, result error) {
 	r.results[to] = result
 }
 
-// browse reads the dead letter under the cursor.
-func (r *Retrier) browse(ctx context.Context, get mover.Request) (d *deadMessage, to mover.Destination, err error) {
-	get.Options = mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_FAIL_IF_QUIESCING
-	m, err := mover.Get(ctx, r.Conn, r.Source, get)
-	if err != nil {
-		return nil, to, err
-	}
+// browse reads the message under the cursor. limit is as in mover.Request.
+func (r *Retrier) browse(ctx context.Context, limit int) (*mover.Message, error) {
+	const options = mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_FAIL_IF_QUIESCING
+	return mover.Get(ctx, r.Conn, r.Source, mover.Request{Options: options, Limit: limit})
+}
+
+func deadLetterOf(m *mover.Message) (d *deadMessage, to mover.Destination, err error) {
 	d = &deadMessage{md: m.MD, body: m.Data}
 	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
 		cause := "not a dead letter, so it names no destination"

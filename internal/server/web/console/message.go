@@ -80,6 +80,18 @@ func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
 	return m
 }
 
+// Outline is Decode for a caller that needs only Format and DLH. It costs a small part of that.
+func Outline(md mqi.MD, _ mqi.Token, data []byte, length int) Message {
+	m := Message{Length: length, Format: md.Format}
+	if md.Format != mqi.MQFMT_DEAD_LETTER_HEADER || len(data) == 0 {
+		return m
+	}
+	if h, _, err := mqi.ParseDLH(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}); err == nil {
+		m.DLH = &h
+	}
+	return m
+}
+
 // Contains reports whether the data, a property or a dead letter's destination or reason contains a text in lower case.
 func (m Message) Contains(text string) bool {
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }

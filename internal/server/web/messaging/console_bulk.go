@@ -25,7 +25,8 @@ const (
 	maxChosen        = 1000   // messages named in a request
 	maxGroups        = 10_000 // of dead letters in a count
 	progressInterval = 250 * time.Millisecond
-	maxSelection     = 8 << 20 // bytes of a request, which has room for a mark with maxSpans
+	retriedAtOnce    = 64 << 10 // a longer dead letter is browsed a second time, whole
+	maxSelection     = 8 << 20  // bytes of a request, which has room for a mark with maxSpans
 )
 
 // bulkRequest selects messages: those listed or, with All, every one that matches the filter.
@@ -66,6 +67,7 @@ type bulkAction struct {
 	options   int32 // of the open
 	size      int   // bytes of the message that apply needs
 	limit     int   // ends the action after this many messages; 0 is no limit
+	shows     bool  // apply needs more of the message than console.Outline gives
 	continues bool  // with the next message after a failure
 	apply     func(b *bulk, ctx context.Context, m console.Message) error
 }
@@ -73,12 +75,12 @@ type bulkAction struct {
 const removing = move.OpenOptions
 
 var bulkActions = map[string]bulkAction{
-	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
+	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, shows: true, apply: (*bulk).list},
 	"count":    {options: mqi.MQOO_BROWSE, apply: (*bulk).count},
 	"download": {options: mqi.MQOO_BROWSE, apply: (*bulk).download},
 	"delete":   {options: removing, apply: (*bulk).delete},
 	"move":     {options: removing, apply: (*bulk).move}, // stops at a failure, which keeps the order
-	"retry":    {options: removing, continues: true, apply: (*bulk).retry},
+	"retry":    {options: removing, size: retriedAtOnce, continues: true, apply: (*bulk).retry},
 }
 
 func (s *Service) bulkRoutes(handle func(pattern string, h exchange.Handler)) {
@@ -271,7 +273,11 @@ func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
 
 // visit browses the selected message, and applies the action if the filter accepts it. It returns an error if the action must stop.
 func (b *bulk) visit(ctx context.Context, action bulkAction) error {
-	m, err := b.next(ctx, action.size)
+	describe := console.Outline
+	if action.shows || b.filter.Text != "" {
+		describe = console.Decode
+	}
+	m, err := b.nextAs(ctx, action.size, describe)
 	switch {
 	case exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
 		if !b.filter.hides() {
@@ -404,5 +410,5 @@ func (b *bulk) move(ctx context.Context, m console.Message) error {
 }
 
 func (b *bulk) retry(ctx context.Context, _ console.Message) error {
-	return b.retrier.One(ctx)
+	return b.retrier.One(ctx, b.whole)
 }

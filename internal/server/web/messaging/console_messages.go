@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -31,7 +32,8 @@ type messageCursor struct {
 	queue *qmgr.Queue
 	md    mqi.MD
 	gmo   mqi.GMO
-	token mqi.Token // of the message under the cursor
+	token mqi.Token      // of the message under the cursor
+	whole *mover.Message // that message, if the browse has read all of it
 }
 
 // openCursor opens the queue of a request. The optional token tells apart messages with equal identifiers.
@@ -79,9 +81,16 @@ func matchToken(gmo *mqi.GMO, hexToken string) error {
 	return nil
 }
 
-// next browses up to size bytes of a message. The token applies to the first call only.
-// An identifier of zeros selects the messages that have it, although in the MQI it selects any.
+// describer is console.Decode or console.Outline.
+type describer func(md mqi.MD, token mqi.Token, data []byte, length int) console.Message
+
 func (x *messageCursor) next(ctx context.Context, size int) (console.Message, error) {
+	return x.nextAs(ctx, size, console.Decode)
+}
+
+// nextAs browses up to size bytes of a message. The token applies to the first call only.
+// An identifier of zeros selects the messages that have it, although in the MQI it selects any.
+func (x *messageCursor) nextAs(ctx context.Context, size int, describe describer) (console.Message, error) {
 	defer x.room.Release()
 	match := x.gmo.MatchOptions
 	for {
@@ -95,8 +104,11 @@ func (x *messageCursor) next(ctx context.Context, size int) (console.Message, er
 			match&mqi.MQMO_MATCH_CORREL_ID != 0 && md.CorrelID != x.md.CorrelID
 		switch {
 		case !differs:
-			x.token = gmo.MsgToken
-			return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
+			x.token, x.whole, data = gmo.MsgToken, nil, bytes.Clone(data)
+			if len(data) == length {
+				x.whole = &mover.Message{MD: md, Data: data}
+			}
+			return describe(md, gmo.MsgToken, data, length), nil
 		case match&mqi.MQMO_MATCH_MSG_TOKEN != 0:
 			return console.Message{}, mqi.E("MQGET", x.resolved, mqi.MQRC_NO_MSG_AVAILABLE)
 		case ctx.Err() != nil:
