@@ -59,7 +59,7 @@ func directory() (string, error) {
 // fileOf returns the file of a context. Here and below, a name may have its @.
 func fileOf(name string) (string, error) {
 	if SelectsSeveral(name) {
-		return "", errors.New("only runmqsc and qmgrd status, diff, apply and log take several contexts")
+		return "", errors.New("only runmqsc and qmgrd status, diff, apply, log and history take several contexts")
 	}
 	name = strings.TrimPrefix(name, "@")
 	if !validName.MatchString(name) {

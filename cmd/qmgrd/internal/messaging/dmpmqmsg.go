@@ -368,7 +368,7 @@ func (d *messageDump) inDoubt(err error) error {
 	if d.transfer.Remove {
 		return err
 	}
-	return fmt.Errorf("%w; if the output has them, continue with -r %d.., and otherwise with -r %d..", err, last+1, first)
+	return fmt.Errorf("%w; if the output has them, continue with -r %d.., and use -r %d.. otherwise", err, last+1, first)
 }
 
 func (d *messageDump) summarize(label string, files int, c qload.Count) {
