@@ -520,7 +520,9 @@ func TestGetRemovesLittleForAReaderThatTakesOneLine(t *testing.T) {
 	_, err = output.Read(make([]byte, 1<<16)) // as head does
 	output.Close()
 	_ = get.Wait() // its pipe is broken
-	testnet.Eventually(t, "the end of the connection", func() bool { return strings.Contains(b.mqsc("DISPLAY QSTATUS(FROM) ALL"), "IPPROCS(0)") })
+	testnet.Eventually(t, "the end of the connection", func() bool {
+		return strings.Contains(b.mqsc("DISPLAY QSTATUS(FROM) ALL"), "IPPROCS(0)")
+	})
 	if removed := batchedCount - b.queueDepth("FROM"); err != nil || removed > api.AckEvery {
 		t.Errorf("it removed %d messages: %v", removed, err)
 	}

@@ -107,8 +107,8 @@ func failingRestrictions(dir, qm string, defs []*objdef.Def) (warnings []string,
 		err = errors.Join(err, checkCommands(bytes.NewReader(text), func(src *mqsc.Source) error {
 			line, _ := src.Place(0)
 			if reason, ok := failed.reasons[fmt.Sprint(script, ":", line)]; ok && restrictsAccess(src, qm, exists) {
-				warnings = append(warnings, fmt.Sprintf("start-up script %q: the command on line %d restricts access, and now stops the start "+
-					"if it fails again. Correct it. It failed at the last start with %q", script, line, reason))
+				warnings = append(warnings, fmt.Sprintf("start-up script %q: the command on line %d restricts access, and now stops "+
+					"the start if it fails again. Correct it. It failed at the last start with %q", script, line, reason))
 			}
 			return nil
 		}))

@@ -26,8 +26,8 @@ func (c *checker) checkLogins(qmgr *objdef.Def) {
 	}
 	connAuth, hasDirectory := access.ConnAuthOf(infos[i]), infos[i].Get("AUTHTYPE") == "IDPWLDAP"
 	if hasDirectory && infos[i].Get("AUTHORMD") == "OS" {
-		c.warn([]string{infos[i].Name}, "with AUTHINFO %s, a directory user named root, mqm or like the queue manager's user is now refused. "+
-			"Give another directory user that authority")
+		c.warn([]string{infos[i].Name}, "with AUTHINFO %s, a directory user named root, mqm or like the queue manager's user "+
+			"is now refused. Give another directory user that authority")
 	}
 	if !connAuth.ChecksClients() {
 		return
