@@ -20,6 +20,7 @@ func (x *exec) showRows(kind attr.Kind, q command.Selection, rows []map[string]s
 
 // showMany is showRows for a status of which there can be very many, such as that of each connection. A long reply is
 // made while it is read, so rows must work a second time, after the command has returned.
+// It yields nil for a row that it leaves out, so that it can be stopped there too.
 func (x *exec) showMany(kind attr.Kind, q command.Selection, rows iter.Seq[map[string]string]) *attr.Reply {
 	return x.showEach(x.Context(), kind, q, rows, maxHeldRows)
 }
@@ -45,7 +46,7 @@ func (x *exec) showEach(ctx context.Context, kind attr.Kind, q command.Selection
 		for _, source := range sources {
 			for row := range source {
 				membudget.BrakeSometimes()
-				if ctx.Err() != nil || (skip == nil || !skip(row)) && !yield(row) {
+				if ctx.Err() != nil || row != nil && (skip == nil || !skip(row)) && !yield(row) {
 					return
 				}
 			}
@@ -54,7 +55,7 @@ func (x *exec) showEach(ctx context.Context, kind attr.Kind, q command.Selection
 	var all []attr.Row
 	for row := range rows {
 		if len(all) == held {
-			return &attr.Reply{Rows: rows}
+			return &attr.Reply{Rows: rows, StopWith: func(reader context.Context) { ctx = reader }}
 		}
 		all = append(all, row)
 	}
@@ -71,7 +72,7 @@ func (x *exec) amended(rows iter.Seq[map[string]string]) iter.Seq[map[string]str
 	return func(yield func(map[string]string) bool) {
 		for row := range rows {
 			for _, p := range x.providers {
-				if p.Amend != nil {
+				if p.Amend != nil && row != nil {
 					p.Amend(x.Request, row)
 				}
 			}
@@ -82,11 +83,11 @@ func (x *exec) amended(rows iter.Seq[map[string]string]) iter.Seq[map[string]str
 	}
 }
 
-// rowsFor returns the rows that row makes of a list. It leaves out those that are nil.
+// rowsFor returns the rows that row makes of a list. showMany leaves out those that are nil.
 func rowsFor[T any](list []T, row func(T) map[string]string) iter.Seq[map[string]string] {
 	return func(yield func(map[string]string) bool) {
 		for _, item := range list {
-			if r := row(item); r != nil && !yield(r) {
+			if !yield(row(item)) {
 				return
 			}
 		}

@@ -81,8 +81,9 @@ func (x *exec) displayTpstatus() *attr.Reply {
 	if first == nil {
 		return command.Failed(mqi.MQRCCF_TOPIC_STRING_NOT_FOUND, command.MsgNoTopicStatus, x.c.Name)
 	}
-	return &attr.Reply{Rows: func(yield func(attr.Row) bool) {
-		for r := first; r != nil; r, p = page(context.Background(), p) { // the reader decides when to stop
+	reader := context.Background()
+	return &attr.Reply{StopWith: func(ctx context.Context) { reader = ctx }, Rows: func(yield func(attr.Row) bool) {
+		for r := first; r != nil; r, p = page(reader, p) {
 			for row := range r.Rows {
 				if !yield(row) {
 					return

@@ -44,7 +44,7 @@ func (q NameQuery) Select(names []string) NameList {
 func (r *runner) writeNames(reply *attr.Reply) error {
 	var names []string
 	var cut error
-	for row := range r.whileWanted(reply.Rows, &cut) {
+	for row := range r.whileWanted(reply, &cut) {
 		if i := slices.IndexFunc(row.Items, func(it attr.Item) bool { return it.Key == r.o.Names.Key }); i >= 0 {
 			if value, ok := jsonValue(&row.Items[i]).(string); ok { // which masks a secret
 				names = append(names, value)

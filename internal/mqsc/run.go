@@ -305,7 +305,7 @@ func (r *runner) reply(e entry) error {
 	}
 	noted := r.o.Notes && reply.Note != ""
 	var cut error
-	rows := r.whileWanted(reply.Rows, &cut)
+	rows := r.whileWanted(reply, &cut)
 	if r.o.JSON {
 		if noted {
 			reply.Text = append(reply.Text, reply.Note)
@@ -326,18 +326,19 @@ func (r *runner) reply(e entry) error {
 	return cmp.Or(cut, r.out.err)
 }
 
-// whileWanted ends rows, which may be nil, once the context has ended or a write has failed. It sets cut to the cause.
-func (r *runner) whileWanted(rows iter.Seq[attr.Row], cut *error) iter.Seq[attr.Row] {
+// whileWanted ends the rows, which may be nil, once the context has ended or a write has failed. It sets cut to the cause.
+func (r *runner) whileWanted(reply *attr.Reply, cut *error) iter.Seq[attr.Row] {
 	return func(yield func(attr.Row) bool) {
-		if rows == nil {
+		if reply.Rows == nil {
 			return
 		}
-		for row := range rows {
+		for row := range reply.RowsUntil(r.ctx) {
 			*cut = cmp.Or(r.out.err, r.ctx.Err())
 			if *cut != nil || !yield(row) {
 				return
 			}
 		}
+		*cut = r.ctx.Err()
 	}
 }
 

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"context"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
@@ -30,7 +31,7 @@ func NamedQueue(m *Manager, name string) []QueueMetrics {
 	if o == nil || o.Queue == nil {
 		return nil
 	}
-	return metricsOfEach(m, []*Object{o})
+	return metricsOfEach(context.Background(), m, []*Object{o})
 }
 
 // OccupiedQueues is QueueMetrics for the queues that have messages, including those that a unit of work has got.
@@ -42,9 +43,10 @@ func OccupiedQueues(m *Manager) []QueueMetrics {
 }
 
 // ReportedQueues is QueueMetrics for a report, which leaves out the least used queues if memory is too short for all.
-func ReportedQueues(m *Manager, wanted func(name string) bool) (queues []QueueMetrics, complete bool) {
+// It stops when ctx ends, so the caller must check that.
+func ReportedQueues(ctx context.Context, m *Manager, wanted func(name string) bool) (queues []QueueMetrics, complete bool) {
 	objs, complete := reportedQueues(m, wanted)
-	return metricsOfEach(m, objs), complete
+	return metricsOfEach(ctx, m, objs), complete
 }
 
 // reportedQueueBytes is what a queue adds to a report, with its part of the reply.
@@ -77,13 +79,16 @@ func reportedQueues(m *Manager, wanted func(name string) bool) (queues []*Object
 }
 
 func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
-	return metricsOfEach(m, m.localQueues(wanted))
+	return metricsOfEach(context.Background(), m, m.localQueues(wanted))
 }
 
-func metricsOfEach(m *Manager, queues []*Object) []QueueMetrics {
+func metricsOfEach(ctx context.Context, m *Manager, queues []*Object) []QueueMetrics {
 	now := m.opt.Clock.Now()
 	all := make([]QueueMetrics, 0, len(queues))
 	for _, o := range queues {
+		if ctx.Err() != nil {
+			return nil
+		}
 		q := o.Queue
 		s := QueueMetrics{QueueActivity: q.activity(), Def: o.Def()}
 		if s.Def == nil {

@@ -36,7 +36,7 @@ var administrators = []string{"MQSC", "PCF", "REST", "console", "CMDSCOPE", "qmg
 func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoRequest) (*Report, error) {
 	report := newReport(s.manager.Name())
 	err := s.diffs.InTurn(ctx, func() error {
-		entries, err := s.entriesToUndo(id, request)
+		entries, err := s.entriesToUndo(ctx, id, request)
 		if err != nil {
 			return err
 		}
@@ -67,8 +67,8 @@ func (s *Service) Undo(ctx context.Context, id auth.Identity, request UndoReques
 }
 
 // entriesToUndo returns all entries of the period, which for an apply begins with its first change.
-func (s *Service) entriesToUndo(id auth.Identity, request UndoRequest) ([]changelog.Entry, error) {
-	q := changelog.Query{Since: request.Since, Object: request.Object, Sees: executor.NewViewer(s.manager, id).Sees}
+func (s *Service) entriesToUndo(ctx context.Context, id auth.Identity, request UndoRequest) ([]changelog.Entry, error) {
+	q := changelog.Query{Since: request.Since, Object: request.Object, Sees: executor.NewViewer(s.manager, id).Sees, Stop: ctx.Err}
 	switch {
 	case request.Apply != "":
 		q.Application = application(request.Apply)

@@ -21,7 +21,7 @@ func (s *scrape) writeQueues(selected Selection) {
 	for _, name := range diagnosis.DeadLetterQueues(s.manager) {
 		dead = append(dead, qmgr.NamedQueue(s.manager, name)...)
 	}
-	queues, complete := qmgr.ReportedQueues(s.manager, selected.Has)
+	queues, complete := qmgr.ReportedQueues(s.ctx, s.manager, selected.Has)
 	s.truncated = s.truncated || !complete
 	writeFamilies(s, queues, labels, []metric[queue]{
 		{"ibmmq_queue_depth", gauge, "Messages on the queue.", func(q *queue) int64 { return int64(q.Depth) }},

@@ -4,7 +4,10 @@
 // The rows are tables/*.tsv; go generate turns them into tables_gen.go. Nothing here behaves.
 package attr
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Kind is the object column of the tables: "QLOCAL", "QMGR", "CHANNEL(SDR)", "QSTATUS TYPE(HANDLE)".
 type Kind string
@@ -167,6 +170,16 @@ type Reply struct {
 	Text []string  // lines as another queue manager wrote them, instead of both
 	Rows func(yield func(Row) bool)
 	Note string // a line for a user at a terminal; scripts and programs do not get it
+
+	StopWith func(context.Context) // if not nil, it makes Rows end with a context, even while no row matches; see RowsUntil
+}
+
+// RowsUntil returns Rows, which must not be nil. They may end early once ctx has ended, so the caller must check ctx after the last.
+func (r *Reply) RowsUntil(ctx context.Context) func(yield func(Row) bool) {
+	if r.StopWith != nil {
+		r.StopWith(ctx)
+	}
+	return r.Rows
 }
 
 // Failed reports whether the command counts as not processed.

@@ -30,6 +30,7 @@ type Query struct {
 	Since       time.Time
 	Limit       int
 	Sees        func(kind attr.Kind, name string) bool // nil selects all
+	Stop        func() error                           // if not nil, its error ends the query, such as that of Context.Err
 
 	checksCoverage bool // every line is decoded, because the times and damage of all count
 }
@@ -90,6 +91,11 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, FileSize)
 	for lines.Scan() {
+		if q.Stop != nil {
+			if err := q.Stop(); err != nil {
+				return err
+			}
+		}
 		line := lines.Bytes()
 		if !q.checksCoverage && (!bytes.Contains(line, nameStart) || !bytes.Contains(line, originStart)) { // much cheaper than decoding
 			continue

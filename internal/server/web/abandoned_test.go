@@ -8,10 +8,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
@@ -19,10 +21,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
@@ -62,7 +66,8 @@ func allocationsOf(ctx context.Context, s *Server, route, body string) (n uint64
 		n = after.Mallocs - before.Mallocs
 	}()
 	w = httptest.NewRecorder()
-	s.http.Handler.ServeHTTP(duplexRecorder{w}, r)
+	// A write counts as a question, because a stream asks a context of its own.
+	s.http.Handler.ServeHTTP(afterWrite{duplexRecorder{w}, func() { _ = ctx.Err() }}, r)
 	return n, w
 }
 
@@ -116,8 +121,21 @@ func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	dir := t.TempDir()
+	errorLog, err := obs.OpenErrorLog(dir, "QM1", "9", 0, time.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer errorLog.Close()
+	s.opt.ErrorLog = filepath.Join(dir, "AMQERR01.LOG")
+	s.opt.Changes = changelog.New(dir, changelog.FileSize, time.Now, func(err error) { t.Error(err) })
+	defer s.opt.Changes.Close()
+	s = New(s.opt)
 	var script strings.Builder
 	for i := range 3000 {
+		errorLog.Write("AMQ5051I", fmt.Sprint("Entry ", i), nil)
+		s.opt.Changes.Discarded(changelog.Actor{}, "QLOCAL", fmt.Sprint("Q", i), 1)
+		qmgrtest.MustRun(t, m, "mqm", fmt.Sprintf("SET CHLAUTH(C%d) TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)", i))
 		for _, format := range []string{"DEFINE SUB(S%d) TOPICSTR('t/%[1]d') DESTCLAS(MANAGED)", "DEFINE CHANNEL(C%d) CHLTYPE(RCVR)"} {
 			qmgrtest.MustRun(t, m, "mqm", fmt.Sprintf(format, i))
 		}
@@ -128,6 +146,7 @@ func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 		}
 		fmt.Fprintf(&script, "DEFINE QLOCAL(Q%d) %400s\n", i, "REPLACE") // a script is checked at each read
 	}
+	qmgrtest.MustRun(t, m, "mqm", "DEFINE SUB(UNUSED) TOPICSTR('t') DESTCLAS(MANAGED)")
 	s.opt.Diff = diff.New(m, func() []executor.Command { return admin.Commands() })
 	s.opt.Apply, s.opt.FlowAdmin = apply.New(m, s.opt.Diff), noFlows{}
 	s.opt.SecurityFindings = func(ctx context.Context) ([]audit.Finding, error) {
@@ -147,6 +166,10 @@ func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 		{"GET /qmgrd/overview", ""},
 		{"GET /qmgrd/branches?topic=t&unfold=yes", ""},
 		{"GET /metrics", ""},
+		{"GET /qmgrd/changes", ""},
+		{"GET /qmgrd/explain?topic=other", ""},
+		{"GET /qmgrd/log/entries", ""},
+		{command, "DISPLAY SBSTATUS(*) DURABLE(NO)"},
 		{"GET /ibmmq/rest/v1/admin/qmgr/QM1/queue?attributes=*", ""},
 		{"POST /qmgrd/diff", string(scripts)},
 		{"POST /qmgrd/drift", string(scripts)},
@@ -165,6 +188,31 @@ func TestReadOnlyWorkEndsWithItsCaller(t *testing.T) {
 		leave()
 		if w.Code != http.StatusOK || abandoned > whole/2 {
 			t.Errorf("%s %.40s: status %d after %d allocations, and %d without its caller", c.route, c.body, w.Code, whole, abandoned)
+		}
+	}
+	// Allocations do not show these passes, or the caller must stay for the first rows. So it goes after many questions, which only
+	// the pass itself can ask. Few may follow, and the reply must not look complete.
+	for _, c := range []struct {
+		route, body string
+		questions   int32
+	}{
+		{"GET /qmgrd/queues", "", 1000},
+		{"GET /qmgrd/queues/history", "", 1000},
+		{"GET /qmgrd/log?match=none", "", 1000},
+		{command, "DISPLAY CHLAUTH(*) WHERE(DESCR EQ 'none')", 1000},
+		{command, "DISPLAY SUB(*) WHERE(TOPICSTR EQ 't/0')", 1000},
+		{command, `{"type":"runCommand","parameters":{"command":"DISPLAY SUB(*) WHERE(TOPICSTR EQ 't/0')"}}`, 1000},
+		{command, "DISPLAY SBSTATUS(*) WHERE(TOPICSTR LK 't/1*')", 3500},      // 1111 rows match, which is more than a reply holds
+		{command, "DISPLAY TPSTATUS('t/#') TYPE(SUB) WHERE(NUMMSGS EQ 0)", 7}, // it asks once for each page
+	} {
+		ctx, leave := context.WithCancel(t.Context())
+		caller := &leavingCaller{Context: ctx, leave: leave}
+		caller.questions.Store(c.questions)
+		_, w := allocationsOf(caller, s, c.route, c.body)
+		leave()
+		complete := w.Code == http.StatusOK && (json.Valid(w.Body.Bytes()) || strings.Contains(w.Body.String(), "All valid MQSC"))
+		if left := caller.questions.Load(); left >= 0 || left < -20 || complete {
+			t.Errorf("%s %.60s: %d questions are left, and the reply looks complete: %t", c.route, c.body, left, complete)
 		}
 	}
 }

@@ -138,7 +138,7 @@ func eachEntry(ctx context.Context, cmd *attr.Command, r *attr.Reply, asJSON boo
 		add(entry)
 	}
 	if r.Rows != nil {
-		for row := range r.Rows {
+		for row := range r.RowsUntil(ctx) {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -149,6 +149,9 @@ func eachEntry(ctx context.Context, cmd *attr.Command, r *attr.Reply, asJSON boo
 				one.Text = textOf(cmd, &attr.Reply{Rows: func(yield func(attr.Row) bool) { yield(row) }})
 			}
 			add(one)
+		}
+		if err := ctx.Err(); err != nil {
+			return err
 		}
 	}
 	if len(r.Msgs) == 0 {

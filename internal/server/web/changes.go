@@ -23,7 +23,7 @@ func (s *Server) getChanges(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	page, err := s.opt.Changes.Read(changelog.Query{Object: q.Get("object"), Type: q.Get("type"), Since: time.UnixMilli(since),
-		Limit: int(limit), Sees: executor.NewViewer(s.opt.Manager, exchange.IdentityOf(r)).Sees})
+		Limit: int(limit), Sees: executor.NewViewer(s.opt.Manager, exchange.IdentityOf(r)).Sees, Stop: r.Context().Err})
 	if err == nil {
 		exchange.WriteJSON(w, http.StatusOK, page)
 	}

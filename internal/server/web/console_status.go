@@ -46,7 +46,11 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 	}
 	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")),
 		System: system, Sort: order, History: s.opt.History, Offset: int(offset), Limit: limit, Admin: exchange.IdentityOf(r).Admin}
-	exchange.WriteJSON(w, http.StatusOK, console.Queues(s.opt.Examiner, query))
+	page, err := console.Queues(r.Context(), s.opt.Examiner, query)
+	if err != nil {
+		return err
+	}
+	exchange.WriteJSON(w, http.StatusOK, page)
 	return nil
 }
 
@@ -96,7 +100,8 @@ func (s *Server) getErrorLog(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(limitErr, beforeErr, problemsErr); err != nil {
 		return err
 	}
-	page, err := console.ReadLog(s.opt.ErrorLog, console.LogQuery{Before: before, Match: q.Get("match"), Problems: problemsOnly, Limit: limit})
+	query := console.LogQuery{Before: before, Match: q.Get("match"), Problems: problemsOnly, Limit: limit}
+	page, err := console.ReadLog(r.Context(), s.opt.ErrorLog, query)
 	if errors.Is(err, fs.ErrNotExist) {
 		return exchange.Refuse("MQWB9130E", "the error log does not exist")
 	}

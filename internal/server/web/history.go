@@ -130,7 +130,10 @@ func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
-	queues := query.Names(s.opt.Manager)
+	queues, err := query.Names(r.Context(), s.opt.Manager)
+	if err != nil {
+		return err
+	}
 	if !s.mayBrowseAll(exchange.IdentityOf(r), queues) { // the total of the others would not be that of the page
 		withheld := console.TrafficOf(nil)
 		withheld.Restricted = true

@@ -104,7 +104,7 @@ type explanation struct {
 	unsettled  bool           // subscriptions on other queue managers may be unknown here
 }
 
-// Put explains a put. It changes nothing.
+// Put explains a put. It changes nothing. The result is incomplete if ctx has ended.
 func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result {
 	m := examiner.Manager
 	x := &explanation{examiner: examiner, m: m, req: &req, Result: Result{Destinations: []Destination{}, Excluded: []Exclusion{}}}
@@ -118,12 +118,18 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 	if diskFull {
 		rc = mqi.MQRC_Q_SPACE_NOT_AVAILABLE
 	}
+	if ctx.Err() != nil {
+		return &x.Result
+	}
 	x.addResolution()
 	x.addAuthority()
 	if rc == 0 {
 		x.addDefaults()
 	}
 	for i := range x.run.Events {
+		if ctx.Err() != nil {
+			return &x.Result
+		}
 		if e := &x.run.Events[i]; rc == 0 && (e.Op == trace.Put || e.Op == trace.DeadLetter) {
 			x.addDestination(e)
 		}
@@ -137,7 +143,7 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 		x.add(outlook, "the message leaves %s, and all of this is about %[1]s alone; --route follows it, and names the queues that "+
 			"would lose it at a restart", m.Name())
 	}
-	x.addHints(rc)
+	x.addHints(ctx, rc)
 	switch {
 	case diskFull:
 		x.fail(rc, "the disk is full")

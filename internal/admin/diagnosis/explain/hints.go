@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,7 +24,7 @@ import (
 // maxNamed is how many objects a hint names.
 const maxNamed = 5
 
-func (x *explanation) addHints(rc mqi.RC) {
+func (x *explanation) addHints(ctx context.Context, rc mqi.RC) {
 	x.addClientLimits()
 	x.addUnjoinedClusters()
 	x.addLocalSubscriptions()
@@ -31,7 +32,7 @@ func (x *explanation) addHints(rc mqi.RC) {
 		x.add(hint, "the queue manager has PSCLUS(DISABLED), so it exchanges no publications with its clusters, even on a clustered topic")
 	}
 	if x.run.Topic != "" {
-		x.addNearMisses()
+		x.addNearMisses(ctx)
 		x.addPropertyTypes()
 	}
 	switch discard.OfCode(int32(rc)) {

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 // Hints about the subscriptions that a publication does not match.
 
 // addNearMisses names subscriptions that were probably meant to match, and a topic object whose name is used as a topic string.
-func (x *explanation) addNearMisses() {
+func (x *explanation) addNearMisses(ctx context.Context) {
 	objects, defined := map[string]string{}, map[string]bool{} // their topic strings, by name and as a set
 	for _, d := range x.m.Definitions("*", qmgr.ClassTopic) {
 		objects[d.Name], defined[d.Get("TOPICSTR")] = d.Get("TOPICSTR"), true
@@ -23,6 +24,9 @@ func (x *explanation) addNearMisses() {
 	}
 	found := 0
 	for _, o := range x.m.List("*", qmgr.ClassSub) {
+		if ctx.Err() != nil {
+			return
+		}
 		s := o.Subscription()
 		if s == nil || matches(s.Topic, s.Scheme, x.run.Topic) {
 			continue

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"io"
 	"os"
 	"slices"
@@ -27,7 +28,7 @@ type LogPage struct {
 }
 
 // ReadLog reads a page of an error log.
-func ReadLog(name string, q LogQuery) (LogPage, error) {
+func ReadLog(ctx context.Context, name string, q LogQuery) (LogPage, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return LogPage{}, err
@@ -45,16 +46,16 @@ func ReadLog(name string, q LogQuery) (LogPage, error) {
 	if _, err := f.ReadAt(window, start); err != nil {
 		return LogPage{}, err
 	}
-	return parseLog(string(window), start, q), nil
+	return parseLog(ctx, string(window), start, q), ctx.Err()
 }
 
 // parseLog reads the part of a log that begins at the file offset start.
-func parseLog(window string, start int64, q LogQuery) LogPage {
+func parseLog(ctx context.Context, window string, start int64, q LogQuery) LogPage {
 	page := LogPage{Entries: []obs.ErrorLogEntry{}, Next: start + int64(len(window))}
 	match := strings.ToLower(q.Match)
 	for i, text := range slices.Backward(strings.SplitAfter(window, obs.ErrorLogSeparator)) {
 		// The next page gets an entry that the window cuts, unless no window can hold it.
-		if cut := i == 0 && start > 0 && len(text) < len(window); cut || len(page.Entries) == q.Limit {
+		if cut := i == 0 && start > 0 && len(text) < len(window); cut || len(page.Entries) == q.Limit || ctx.Err() != nil {
 			break
 		}
 		page.Next -= int64(len(text))

@@ -31,7 +31,7 @@ func TestLogPagesHoldEachEntryOnce(t *testing.T) {
 	} {
 		var got []string
 		for more := true; more; more = q.Before > 0 {
-			page, err := ReadLog(filepath.Join(dir, "AMQERR01.LOG"), q)
+			page, err := ReadLog(t.Context(), filepath.Join(dir, "AMQERR01.LOG"), q)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -49,7 +49,7 @@ func TestLogPagesHoldEachEntryOnce(t *testing.T) {
 func FuzzParseLog(f *testing.F) {
 	f.Add("cut" + obs.ErrorLogSeparator + " Time(now)\n\nAMQ1: text" + obs.ErrorLogSeparator)
 	f.Fuzz(func(t *testing.T, window string) {
-		if next := parseLog(window, 1, LogQuery{Limit: 2}).Next; next < 1 || window != "" && next > int64(len(window)) {
+		if next := parseLog(t.Context(), window, 1, LogQuery{Limit: 2}).Next; next < 1 || window != "" && next > int64(len(window)) {
 			t.Fatalf("the cursor %d does not move back within the window", next)
 		}
 	})

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -61,10 +62,10 @@ type QueuePage struct {
 }
 
 // Queues returns a page of the local queues.
-func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
+func Queues(ctx context.Context, examiner *diagnosis.Examiner, query QueueQuery) (QueuePage, error) {
 	m := examiner.Manager
 	deadQueues := diagnosis.DeadLetterQueues(m)
-	all := reportedQueues(m)
+	all := reportedQueues(ctx, m)
 	backout := backoutQueues(all)
 	all = query.matching(all, deadQueues)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
@@ -88,6 +89,9 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 	}
 	all = all[min(query.Offset, len(all)):]
 	for _, q := range all[:min(query.Limit, len(all))] {
+		if ctx.Err() != nil {
+			break
+		}
 		page.Queues = append(page.Queues, Queue{Name: q.Name, Description: describe(m, q.Def, query.Admin),
 			Depth: q.Depth, MaxDepth: q.Max, Bytes: q.Bytes, MaxBytes: q.MaxBytes, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
 			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
@@ -96,7 +100,7 @@ func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
 			Shared: qmgr.IsShared(q.Def), Cluster: strings.TrimSpace(q.Def.Get("CLUSTER")+q.Def.Get("CLUSNL")) != "",
 			Backout: backout[q.Name], ConsumingMembers: diagnosis.ConsumingMembers(m, q.Def), Findings: examiner.OfQueue(&q, query.Admin)})
 	}
-	return page
+	return page, ctx.Err()
 }
 
 // describe returns the DESCR of a queue. A managed queue has that of its model, so it names its subscription instead.
@@ -134,7 +138,7 @@ func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueues []string) bool
 }
 
 // reportedQueues returns all local queues, unless memory is too short. A finding then says that it is.
-func reportedQueues(m *qmgr.Manager) []qmgr.QueueMetrics {
-	queues, _ := qmgr.ReportedQueues(m, nil)
+func reportedQueues(ctx context.Context, m *qmgr.Manager) []qmgr.QueueMetrics {
+	queues, _ := qmgr.ReportedQueues(ctx, m, nil)
 	return queues
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
@@ -16,12 +17,12 @@ type Traffic struct {
 }
 
 // Names returns the queues that a query selects now.
-func (query QueueQuery) Names(m *qmgr.Manager) map[string]bool {
+func (query QueueQuery) Names(ctx context.Context, m *qmgr.Manager) (map[string]bool, error) {
 	names := map[string]bool{}
-	for _, q := range query.matching(reportedQueues(m), diagnosis.DeadLetterQueues(m)) {
+	for _, q := range query.matching(reportedQueues(ctx, m), diagnosis.DeadLetterQueues(m)) {
 		names[q.Name] = true
 	}
-	return names
+	return names, ctx.Err()
 }
 
 // TrafficOf turns points of the history into those of charts.

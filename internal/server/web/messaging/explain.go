@@ -74,7 +74,7 @@ func (s *Service) explainPut(ctx context.Context, req explain.Request, header []
 		}
 		req.Body = body
 		req.MD.Format = "" // the zeros have no MQRFH2
-		return explain.Put(ctx, s.opt.Examiner, req), nil
+		return explain.Put(ctx, s.opt.Examiner, req), ctx.Err()
 	}
 	var room membudget.Reservation
 	if err := room.Reserve(ctx, length); err != nil {
@@ -83,5 +83,5 @@ func (s *Service) explainPut(ctx context.Context, req explain.Request, header []
 	defer room.Release()
 	req.Body = make([]byte, length)
 	copy(req.Body, header)
-	return explain.Put(ctx, s.opt.Examiner, req), nil
+	return explain.Put(ctx, s.opt.Examiner, req), ctx.Err()
 }
