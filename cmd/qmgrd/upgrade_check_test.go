@@ -24,6 +24,20 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(SYSTEM.ADMIN.COMMAND.QUEUE) PRINCIPAL('partne
 SET AUTHREC OBJTYPE(QUEUE) PROFILE(SYSTEM.ADMIN.COMMAND.QUEUE) PRINCIPAL('app') AUTHADD(PUT)
 SET CHLAUTH('GOOD.MAP*') TYPE(QMGRMAP) QMNAME(QM2) MCAUSER('partner')
 SET CHLAUTH(GOOD.CLIENTS) TYPE(ADDRESSMAP) ADDRESS('2001:db8::*') USERSRC(NOACCESS)
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('viewer','partner','generic','app') AUTHADD(CONNECT,SETALL,DSP)
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('blind') AUTHADD(CONNECT,SETALL)
+SET AUTHREC OBJTYPE(QMGR) GROUP('monitors') AUTHADD(CONNECT,SETALL,DSP)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE('SYSTEM.ADMIN.**') PRINCIPAL('generic') AUTHADD(PUT)
+DEFINE CHANNEL(OLD.VIEWER) CHLTYPE(RCVR) MCAUSER('viewer')
+DEFINE CHANNEL(OLD.BY.GROUP) CHLTYPE(RCVR) MCAUSER('monitor')
+DEFINE CHANNEL(OLD.BY.ADDRESS) CHLTYPE(RCVR)
+SET CHLAUTH('OLD.BY.A*') TYPE(ADDRESSMAP) ADDRESS('127.0.0.1') MCAUSER('viewer')
+SET CHLAUTH(OLD.UNDEFINED) TYPE(QMGRMAP) QMNAME(QM3) MCAUSER('viewer')
+DEFINE CHANNEL(GOOD.NO.DSP) CHLTYPE(RCVR) MCAUSER('blind')
+DEFINE CHANNEL(GOOD.GENERIC.PUT) CHLTYPE(RCVR) MCAUSER('generic')
+DEFINE CHANNEL(GOOD.ADMIN) CHLTYPE(RCVR) MCAUSER('boss')
+DEFINE CHANNEL(GOOD.VIEWERS) CHLTYPE(SVRCONN) MCAUSER('viewer') SSLCIPH(ANY_TLS13)
+SET CHLAUTH(GOOD.VIEWERS) TYPE(ADDRESSMAP) ADDRESS('127.0.0.1') MCAUSER('viewer')
 DEFINE QLOCAL(IN)
 DEFINE QLOCAL(OUT)
 DEFINE SUB('OLD.+QMNAME+') TOPICSTR('price') DEST(OUT)
@@ -58,6 +72,8 @@ func TestCheckFindsTheStepsOfAnUpgrade(t *testing.T) {
 	}
 	r.must("qmgrd create QM1", "")
 	r.must("qmgrd user add QM1 app -g apps", remotePassword+"\n")
+	r.must("qmgrd user add QM1 monitor -g monitors", remotePassword+"\n")
+	r.must("qmgrd user add QM1 boss -g monitors -g mqm", remotePassword+"\n")
 	edit("users", func(text string) string { return strings.Replace(text, ":apps", ":apps, mqm", 1) })
 	r.write("auto.mqsc", "ALTER QLOCAL(MISSING) DESCR('x')\nALTER CHANNEL(MISTYPED) CHLTYPE(SVRCONN) MCAUSER('nobody')\n")
 	edit("qm.ini", func(text string) string {
@@ -83,7 +99,9 @@ func TestCheckFindsTheStepsOfAnUpgrade(t *testing.T) {
 	steps := []string{`asserts a user.*: "OLD.ASSERTED"\.`, `without TLS: "OLD.PLAIN"\.`, `initiation queue: "OLD.PARTNER"\.`,
 		`ambiguous.*"2001:db8::\*"`, `inserts.*"OLD.\+QMNAME\+"\.`, `"OLD.DEAD" no longer starts: node IN`,
 		`"OLD.DEAD" no longer starts: no wire leads`, `reply only.*"OLD.REPLY"\.`, `auto.mqsc": the command on line 2 restricts`,
-		`any command: "partner"\.`, `user "app" is now in every group of "apps, mqm"`}
+		`any command: "partner"\.`, `user "app" is now in every group of "apps, mqm"`,
+		`see the network.*: "OLD.BY.A\* mapped to viewer", "OLD.BY.GROUP as monitor", "OLD.UNDEFINED mapped to viewer", ` +
+			`"OLD.VIEWER as viewer"\..*AUTHRMV\(DSP\)`}
 	wantWarnings(steps...)
 	if got := r.run("qmgrd start QM1 --detach", ""); got.code == 0 {
 		t.Fatalf("the script did not stop the start: %v", got)

@@ -99,16 +99,20 @@ func (s *security) checkSecurity(ctx context.Context) ([]audit.Finding, error) {
 	return s.securityFindings(ctx, in, s.qm.Access().Users())
 }
 
-func (s *security) securityFindings(ctx context.Context, in audit.Input, users *auth.Users) ([]audit.Finding, error) {
+// localAccounts looks up each user once, in the password file and the system. It asks no LDAP directory.
+func (s *security) localAccounts(users *auth.Users) auth.DirectoryFunc {
 	owner, _ := qmdir.Account()
 	accounts := map[string]auth.Account{}
-	in.Account = func(user string) auth.Account {
+	return func(user string) auth.Account {
 		if _, known := accounts[user]; !known {
 			accounts[user] = users.Account(user, owner, securityHost{s}.Account(user))
 		}
 		return accounts[user]
 	}
-	in.Users, in.SystemGroup = users, securityHost{s}.HasGroup
+}
+
+func (s *security) securityFindings(ctx context.Context, in audit.Input, users *auth.Users) ([]audit.Finding, error) {
+	in.Account, in.Users, in.SystemGroup = s.localAccounts(users), users, securityHost{s}.HasGroup
 	in.Settings, in.TLSOnly = s.auditSettings(), s.cfg.Enforced().TLS.RequiredBy != ""
 	issuers, trustStore := s.cfg.Issuers, s.cfg.HTTPSKeyStore
 	if cfg, err := config.Read(s.dir, s.opt.containerConfig()...); err == nil {

@@ -56,6 +56,7 @@ func UpgradeWarnings(dataDir, qm string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	in.Account = s.localAccounts(in.Users)
 	qmgr := audit.Input{Definitions: in.Definitions}.QueueManager()
 	if qmgr == nil {
 		return nil, fmt.Errorf("the store of %s has no queue manager definition", qm)

@@ -10,11 +10,19 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
+const commandQueue = "SYSTEM.ADMIN.COMMAND.QUEUE"
+
+// receiverTypes are the types of the channels that put a partner's messages.
+var receiverTypes = []string{"RCVR", "RQSTR", "CLUSRCVR"}
+
+func isSupplied(channel *objdef.Def) bool {
+	return strings.HasPrefix(channel.Name, "SYSTEM.DEF.") || strings.HasPrefix(channel.Name, "SYSTEM.AUTO.")
+}
+
 // channels names the channels of some types that match, without the supplied defaults.
 func (c *checker) channels(match func(*objdef.Def) bool, types ...string) []string {
 	return c.namesOf(objdef.ClassChannel, func(d *objdef.Def) bool {
-		supplied := strings.HasPrefix(d.Name, "SYSTEM.DEF.") || strings.HasPrefix(d.Name, "SYSTEM.AUTO.")
-		return !supplied && config.IsOneOf(d.Get("CHLTYPE"), types...) && match(d)
+		return !isSupplied(d) && config.IsOneOf(d.Get("CHLTYPE"), types...) && match(d)
 	})
 }
 
@@ -47,11 +55,16 @@ func (c *checker) checkLogins(qmgr *objdef.Def) {
 	}
 }
 
+// mapsPartners reports whether a record can choose the user of a message channel.
+func mapsPartners(qmgr *objdef.Def, rule auth.Rule) bool {
+	return qmgr.Get("CHLAUTH") == "ENABLED" && rule.Source == "MAP" && config.IsOneOf(rule.Type, "QMGRMAP", "ADDRESSMAP", "SSLPEERMAP")
+}
+
 func (c *checker) checkPartners(qmgr *objdef.Def) {
 	exact, generic := map[string]bool{}, []string(nil) // the channels for which a record maps users
 	for _, d := range c.byClass[objdef.ClassChlauth] {
 		switch rule := access.RuleOf(d); {
-		case qmgr.Get("CHLAUTH") != "ENABLED" || rule.Source != "MAP" || !config.IsOneOf(rule.Type, "QMGRMAP", "ADDRESSMAP", "SSLPEERMAP"):
+		case !mapsPartners(qmgr, rule):
 		case strings.Contains(rule.Channel, "*"):
 			generic = append(generic, rule.Channel)
 		default:
@@ -62,16 +75,52 @@ func (c *checker) checkPartners(qmgr *objdef.Def) {
 		mapped := exact[d.Name] || slices.ContainsFunc(generic, func(pattern string) bool { return auth.MatchStars(pattern, d.Name) })
 		return !mapped && objdef.Blank(d.Get("MCAUSER"))
 	}
-	c.warn(c.channels(lacksUser, "RCVR", "RQSTR", "CLUSRCVR"),
+	c.warn(c.channels(lacksUser, receiverTypes...),
 		"the partners of these channels can no longer run commands that change anything, or put to an initiation queue: %s. "+
 			"If one must, choose the channel's user with MCAUSER or a CHLAUTH record")
+}
+
+// checkNetworkViewers finds the partners that only the lack of PUT on the command queue kept from seeing the network.
+func (c *checker) checkNetworkViewers(qmgr *objdef.Def) {
+	records := auth.NewRecords(nil)
+	for _, d := range c.byClass[objdef.ClassAuthrec] {
+		records.Set(access.RecordOf(d))
+	}
+	gainsView := func(user string) bool {
+		if user == "" {
+			return false
+		}
+		a := c.Account(user)
+		return !a.Admin && records.Granted("QMGR", objdef.SelfProfile, user, a.Groups)&auth.Display != 0 &&
+			records.Granted("QUEUE", commandQueue, user, a.Groups)&auth.Put == 0
+	}
+	var receivers, viewers []string
+	for _, d := range c.byClass[objdef.ClassChannel] {
+		if !isSupplied(d) && config.IsOneOf(d.Get("CHLTYPE"), receiverTypes...) {
+			receivers = append(receivers, d.Name)
+			if user := strings.TrimSpace(d.Get("MCAUSER")); gainsView(user) {
+				viewers = append(viewers, d.Name+" as "+user)
+			}
+		}
+	}
+	for _, d := range c.byClass[objdef.ClassChlauth] {
+		rule := access.RuleOf(d)
+		covers := func(channel string) bool { return auth.MatchStars(rule.Channel, channel) }
+		// The other types also map clients. A QMGRMAP record can be for a channel that is yet to be defined automatically.
+		if mapsPartners(qmgr, rule) && gainsView(rule.MCAUser) && (rule.Type == "QMGRMAP" || slices.ContainsFunc(receivers, covers)) {
+			viewers = append(viewers, rule.Channel+" mapped to "+rule.MCAUser)
+		}
+	}
+	c.warn(viewers, "the partners of these channels can now see the network with qmgrd network and explain --route, because the user "+
+		"has DSP on the queue manager: %s. If one must not, run SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('user') AUTHRMV(DSP), "+
+		"or take the user out of the group that has DSP")
 }
 
 // checkCommandGrants finds the users of receivers who may run any command, as they had to for qmgrd network.
 func (c *checker) checkCommandGrants() {
 	receiverUsers := map[string]bool{}
 	for _, d := range c.byClass[objdef.ClassChannel] {
-		if config.IsOneOf(d.Get("CHLTYPE"), "RCVR", "RQSTR", "CLUSRCVR") {
+		if config.IsOneOf(d.Get("CHLTYPE"), receiverTypes...) {
 			receiverUsers[strings.TrimSpace(d.Get("MCAUSER"))] = true
 		}
 	}
@@ -83,7 +132,7 @@ func (c *checker) checkCommandGrants() {
 	var granted []string
 	for _, d := range c.byClass[objdef.ClassAuthrec] {
 		r := access.RecordOf(d)
-		if r.Profile == "SYSTEM.ADMIN.COMMAND.QUEUE" && r.Auths&auth.Put != 0 && r.EntityType == auth.Principal && receiverUsers[r.Entity] {
+		if r.Profile == commandQueue && r.Auths&auth.Put != 0 && r.EntityType == auth.Principal && receiverUsers[r.Entity] {
 			granted = append(granted, r.Entity)
 		}
 	}

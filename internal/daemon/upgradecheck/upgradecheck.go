@@ -26,6 +26,7 @@ type Input struct {
 	Definitions []*objdef.Def
 	Config      *config.Config
 	Users       *auth.Users
+	Account     auth.DirectoryFunc
 	// HasKeys says that the key repository has certificates, which may have been trusted for logins.
 	HasKeys bool
 	// KeySubstitution is the warning about an SSLKEYR that does not name the keys in use, or blank.
@@ -48,6 +49,7 @@ func Warnings(in Input) []string {
 	for _, qmgr := range c.byClass[objdef.ClassQmgr] {
 		c.checkLogins(qmgr)
 		c.checkPartners(qmgr)
+		c.checkNetworkViewers(qmgr)
 	}
 	c.checkCommandGrants()
 	c.checkAddresses()

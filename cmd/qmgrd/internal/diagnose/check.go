@@ -19,7 +19,7 @@ import (
 
 // CheckCommand returns qmgrd check.
 func CheckCommand(e *cli.Env) *cobra.Command {
-	return withSecurityCheck(e, &cobra.Command{Use: "check QM", Short: "verify the data files of a stopped queue manager",
+	return withSecurityCheck(e, &cobra.Command{Use: "check QM", Short: "verify a stopped queue manager's data, and name its upgrade steps",
 		Example: cli.Examples("qmgrd check QM1", "qmgrd check QM1 --security"),
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
