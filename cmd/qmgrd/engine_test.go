@@ -24,7 +24,7 @@ import (
 // The test binary stands in for docker and kubectl when a link of that name starts it. It runs one container: the
 // Dockerfile's entry point with the given arguments, variables and mounts, in a directory instead of a namespace.
 // $TMPDIR holds its state, and $MQ_PORT and $HTTPS_PORT replace the image's ports.
-var standIns = map[string]func(args []string){"docker": docker, "kubectl": kubectl, "entrypoint": entryPoint}
+var standIns = map[string]func(args []string){"docker": docker, "kubectl": kubectl, "entrypoint": entryPoint, "terminal": runWithTerminal}
 
 func must[T any](v T, err error) T {
 	orExit(err)

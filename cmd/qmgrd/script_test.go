@@ -58,12 +58,16 @@ func runScripts(t *testing.T, long bool) {
 	if len(files) == 0 {
 		t.Fatal("no scripts were found")
 	}
+	tools := t.TempDir()
+	if err := os.Symlink(must(os.Executable()), filepath.Join(tools, "terminal")); err != nil {
+		t.Fatal(err)
+	}
 	testscript.Run(t, testscript.Params{
 		Files:               files,
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(25 * time.Minute), // for all scripts together; it only catches a hang
 		Setup: func(e *testscript.Env) error {
-			e.Setenv("PATH", binDir+string(os.PathListSeparator)+e.Getenv("PATH"))
+			e.Setenv("PATH", strings.Join([]string{binDir, tools, e.Getenv("PATH")}, string(os.PathListSeparator)))
 			data := filepath.Join(e.WorkDir, "d")
 			e.Setenv("QMGRD_DATA", data)
 			e.Setenv("QMGRD_LOOPBACK_ONLY", "1")
