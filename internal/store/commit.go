@@ -43,6 +43,9 @@ func (s *logStore) commitUnits(batch []*unit, last bool) (again []*unit) {
 	before := w.mark()
 	ops := make([][]logOp, len(batch))
 	for i, u := range batch {
+		if results[i] == nil {
+			results[i] = u.tx.checkRequirements()
+		}
 		if results[i] != nil {
 			continue
 		}
@@ -53,6 +56,7 @@ func (s *logStore) commitUnits(batch []*unit, last bool) (again []*unit) {
 		}
 		var err error
 		if ops[i], err = w.unit(u.tx); err == nil {
+			u.tx.accepted = true
 			continue
 		}
 		if !isFull(err) {

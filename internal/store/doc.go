@@ -8,6 +8,7 @@
 //   - A segment is deleted only when a checkpoint beyond it is synced, and the state file refers to no body in it.
 //   - A clean Close saves the NPMCLASS(HIGH) messages, and only a start consumes them. No crash brings a consumed one back.
 //   - Work that the disk cannot keep is refused with ErrFull. A full disk never refuses a removal, and does not fail the store.
+//     It may accept later work, unless that names the refused work with Tx.Require.
 //
 // # Types
 //

@@ -44,6 +44,9 @@ func (m *memStore) Submit(t *Tx) Ticket {
 	if m.closed {
 		return refused(ErrClosed)
 	}
+	if err := t.checkRequirements(); err != nil {
+		return refused(err)
+	}
 	staged, err := m.vol.stage(t)
 	if err != nil {
 		return refused(err)
@@ -52,6 +55,7 @@ func (m *memStore) Submit(t *Tx) Ticket {
 	for i := range t.ops {
 		m.applyPersistent(&t.ops[i])
 	}
+	t.accepted = true
 	m.commits++
 	return completed
 }

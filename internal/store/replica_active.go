@@ -136,12 +136,16 @@ func (a *activeStore) admitBatch(batch []*unit) (admitted []*unit, charged space
 	}
 	admitted = batch[:0]
 	for _, u := range batch {
-		cost, mayUseReserve, err := a.admit(u.tx, logFull)
+		var cost space.Cost
+		err := u.tx.checkRequirements()
+		if err == nil {
+			cost, u.mayUseReserve, err = a.admit(u.tx, logFull)
+		}
 		if err != nil {
 			a.finish(u, cmp.Or(a.rep.Err(), err))
 			continue
 		}
-		u.mayUseReserve = mayUseReserve
+		u.tx.accepted = true
 		admitted, charged = append(admitted, u), charged.Plus(cost)
 	}
 	return admitted, charged

@@ -25,6 +25,9 @@ func (a *activeStore) stage(t *Tx) {
 	if t.bytes < a.minStaged() || t.stage != nil || addsNothing(t) || a.rep.format.Load() < formatStaged || t.validate() != nil {
 		return
 	}
+	if len(t.requires) > 0 { // only admitBatch checks them
+		return
+	}
 	select {
 	case a.stageTurn <- struct{}{}:
 	case <-a.failed:

@@ -14,6 +14,8 @@ type Tx struct {
 	persistent bool
 	awaited    bool
 	borrows    bool
+	accepted   bool               // it is in the log, or goes there with the current batch
+	requires   []*Tx              // see Require
 	place      commit.Reservation // set by Admit
 
 	spilledOps, spilledBytes int // how far SpillBodies has come

@@ -93,6 +93,7 @@ func (s *logStore) finish(u *unit, err error) {
 		s.commits.Add(1)
 	}
 	s.ov.remove(u.order, u.tx)
+	u.tx.accepted = err == nil
 	u.tx.FreeSpilled()
 	u.staged = nil
 	u.Complete(err)

@@ -385,6 +385,27 @@ func TestPublicationMeetsSubscriptionWhoseQueueIsNotDurable(t *testing.T) {
 	}
 }
 
+func TestCrashLeavesNoSubscriptionWhoseObjectWasRefused(t *testing.T) {
+	for _, commands := range [][]string{
+		{"DEFINE QLOCAL(Q) DESCR(REFUSED)", "DEFINE SUB(ORPHAN) TOPICSTR('c') DEST(Q)"},
+		{"DEFINE TOPIC(T) TOPICSTR('c') DESCR(REFUSED)", "DEFINE SUB(ORPHAN) TOPICOBJ(T) DEST(INIT)"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			last := submit(t.Context(), t, executor.For(w.m).NewScript(root), commands...)
+			err := w.disk.Range(store.TableSubs, nil, nil, func(key, _ []byte) error { // what a crash would leave now
+				if bytes.Contains(key, []byte("ORPHAN")) {
+					t.Errorf("%s: the store has the subscription", commands[0])
+				}
+				return nil
+			})
+			if reply := last.Wait(t.Context()); err != nil || reply.RC != mqi.MQRC_UNKNOWN_OBJECT_NAME {
+				t.Errorf("%s: the reply has reason %d; reading: %v", commands[0], reply.RC, err)
+			}
+		})
+	}
+}
+
 func TestSubscriptionWhoseQueueIsRefusedTakesNothingFromLowerLevels(t *testing.T) {
 	for _, level := range []string{"SUBLEVEL(1)", "SUBLEVEL(5)"} {
 		synctest.Test(t, func(t *testing.T) {

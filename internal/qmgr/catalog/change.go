@@ -17,8 +17,8 @@ type Change[O Object] struct {
 	// Write, if set, makes Tx durable in place of the catalog, as part of a unit of work. Submit then waits for it.
 	Write func(*store.Tx) error
 
-	// Requires are changes that were submitted earlier. If one fails, this one is aborted, and removed from the store again.
-	// It must only create objects, and have no Write unless those changes have succeeded.
+	// Requires are changes that were submitted earlier. If one fails, this one is aborted and never reaches the disk.
+	// It must have no Write unless those changes have succeeded.
 	Requires []*Change[O]
 
 	Actor  *changelog.Actor // nil keeps the change out of the change log

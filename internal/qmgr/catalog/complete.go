@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -34,6 +33,11 @@ func (ch *Change[O]) Submit(ctx context.Context) {
 	case ch.Write != nil || ch.Tx.Len() == 0:
 		ch.decide(ch.writeNow())
 	default:
+		for _, earlier := range ch.Requires {
+			if earlier.ticket != nil || earlier.err != nil { // otherwise it is durable already
+				ch.Tx.Require(&earlier.Tx)
+			}
+		}
 		ch.done = make(chan struct{})
 		ch.ticket = ch.catalog.opt.Store.Submit(&ch.Tx)
 	}
@@ -122,22 +126,11 @@ func (ch *Change[O]) complete(err error) {
 	defer close(ch.done)
 	defer ch.followUp()
 	defer ch.release()
-	if (err == nil || errors.Is(err, store.ErrFull)) && slices.ContainsFunc(ch.Requires, (*Change[O]).Failed) {
-		err = ch.revoke(err == nil)
+	unmet := slices.ContainsFunc(ch.Requires, (*Change[O]).Failed) // this also waits until they are in effect
+	if unmet && errors.Is(err, store.ErrFull) {
+		err = ErrAborted
 	}
 	ch.decide(err)
-}
-
-// revoke returns the outcome of a change whose requirement has failed. The store never refuses a removal for lack of space.
-func (ch *Change[O]) revoke(stored bool) error {
-	if !stored {
-		return ErrAborted
-	}
-	var tx store.Tx
-	for _, t := range ch.transitions {
-		tx.Unset(locate(t.Object.entry().Key()))
-	}
-	return cmp.Or(ch.catalog.opt.Store.Submit(&tx).Wait(context.Background()), ErrAborted)
 }
 
 // Failed waits until a submitted change is applied or aborted, and reports which. Unlike Wait, it does not wait for the events and
