@@ -472,6 +472,18 @@ func TestSubscriberEndsOnTheClearOfAnMQTTClient(t *testing.T) {
 			r.expectBodies("")
 			return r
 		}
+		stories["a "+name+" of data that does not record the dead letter"] = func(t *testing.T) till {
+			r := deadLettered(t)
+			r.m.SubmitState(StateEntry{Table: store.TableMeta, Key: []byte(deadLetteredKey)})
+			restart(r)
+			r.clearAsMQTT("p/a")
+			r.expectBodies("")
+			restart(r)
+			r.retry(1, "TILL")
+			r.expectBodies("5")
+			r.expectBodies("")
+			return r
+		}
 		stories["a "+name+" after the retry"] = func(t *testing.T) till {
 			r := deadLettered(t)
 			r.clearAsMQTT("p/a")
@@ -556,7 +568,7 @@ func TestStartRemovesStoredClearsThatNobodyNeeds(t *testing.T) {
 		}, 1, 0},
 		"it is beyond the bound": {"DLQ", func(r till) {
 			head := msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})
-			r.m.SubmitState(StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{clearVersion}})
+			r.m.SubmitState(deadLetteredEntry())
 			for i := range 5 {
 				topic := strings.Repeat("x", missed.MaxBytes/4-1000+i)
 				r.m.SubmitState(clearEntry(topic, missed.Clear{Head: head}))

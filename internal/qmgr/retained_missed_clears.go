@@ -1,11 +1,13 @@
 package qmgr
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
@@ -70,10 +72,30 @@ func (subs *Subscriptions) loadClears() error {
 	}
 	c.clears.TakeChanges()
 	subs.deleteForgottenClears(stored)
-	return subs.m.RangeState(store.TableMeta, []byte(deadLetteredKey), func(_, _ []byte) error {
-		c.deadLettered.Store(true)
+	recorded := false
+	err = subs.m.RangeState(store.TableMeta, []byte(deadLetteredKey), func(_, _ []byte) error {
+		recorded = true
 		return nil
 	})
+	switch {
+	case recorded:
+		c.deadLettered.Store(true)
+	case c.deadLettered.Load():
+		subs.m.SubmitState(deadLetteredEntry())
+	}
+	return err
+}
+
+// noteLoaded sees each message at a start, before loadClears. Data of 0.9.0 can hold a dead-lettered value without deadLetteredKey.
+// A start decodes no texts, so the format is sought in the encoded header. A false match only keeps clears.
+func (subs *Subscriptions) noteLoaded(md *mqi.MD, head []byte) {
+	if md.PutApplType == mqi.MQAT_QMGR_PUBLISH && bytes.Contains(head, []byte(mqi.MQFMT_DEAD_LETTER_HEADER)) {
+		subs.catchUp.deadLettered.Store(true)
+	}
+}
+
+func deadLetteredEntry() StateEntry {
+	return StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{clearVersion}}
 }
 
 // deleteForgottenClears removes the entries beyond the bound, whose deletion a full disk or a stop has prevented.
@@ -134,7 +156,7 @@ func (c *copier) noteDeadLetteredValue() {
 	if state.deadLettered.Load() {
 		return
 	}
-	entry := StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{clearVersion}}
+	entry := deadLetteredEntry()
 	if c.writing { // see markBehindInUnit
 		entry.addTo(&c.u.tx)
 	} else {
