@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -75,6 +76,17 @@ func (f *Filter) setRange(value string) error {
 		return errors.New("the range ends before it starts")
 	}
 	return nil
+}
+
+// RangeAfter returns the value of -r for the part of the range after a position, or "" if there is none.
+func (f *Filter) RangeAfter(position int64) string {
+	switch {
+	case f.last == 0:
+		return fmt.Sprintf("%d..", position+1)
+	case position < int64(f.last):
+		return fmt.Sprintf("%d..%d", position+1, f.last)
+	}
+	return ""
 }
 
 func (f *Filter) addID(value string) (err error) {

@@ -297,5 +297,5 @@ func (t *Transfer) commit(ctx context.Context) error {
 	return nil
 }
 
-// Done returns the input position of the last commit.
-func (t *Transfer) Done() int64 { return t.committed.Messages }
+// Done returns the input position of the last commit, or the one before the range.
+func (t *Transfer) Done() int64 { return max(t.committed.Messages, int64(t.Filter.first)-1) }

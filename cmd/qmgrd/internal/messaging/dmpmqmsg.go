@@ -34,6 +34,7 @@ type messageDump struct {
 	input, output *os.File
 	outputIsNew   bool         // this run created the file, and a second run with -f would refuse it
 	syncOutput    func() error // nil unless the file gets the only copy
+	outputKept    int64        // the length of output without the messages of the open unit of work; -1 unless it is a regular file
 }
 
 // Dmpmqmsg is the MQ program dmpmqmsg.
@@ -280,6 +281,7 @@ func (d *messageDump) openOutputFile() error {
 			return err
 		}
 		out = d.output
+		d.keepOutput()
 	}
 	d.transfer.ToFile = newWriter(out)
 	if regularFile(out) != nil && d.transfer.Remove {
@@ -319,6 +321,9 @@ func (d *messageDump) commit() (err error) {
 	if err == nil && d.outputFile == "stdout" && d.Has("-I") {
 		err = d.AwaitReader(0)
 	}
+	if err == nil {
+		d.keepOutput() // before the commit, whose outcome may stay unknown
+	}
 	for _, conn := range slices.Backward(d.conns) {
 		if err == nil {
 			err = conn.Commit(d.Ctx)
@@ -350,25 +355,10 @@ func (d *messageDump) copyMessages() error {
 	} else if t.Summary != nil {
 		t.Summary.Print(d.Stdout)
 	}
-	switch {
-	case errors.Is(err, mq.Reason(mqi.MQRC_SYNCPOINT_LIMIT_REACHED)):
-		return fmt.Errorf("%w; commit more often with -t", err)
-	case errors.As(err, new(qload.CommitError)) && interrupted(err) && t.Read.Messages > t.Done():
-		return d.inDoubt(err)
-	case err != nil && t.Done() > 0 && !t.Remove:
-		return fmt.Errorf("%w; continue with -r %d.. once that is fixed", err, t.Done()+1)
+	if err != nil {
+		return errors.Join(d.withAdvice(err), d.dropUncommittedOutput())
 	}
-	return err
-}
-
-// inDoubt adds to the error of a commit that got no reply which messages it may have committed.
-func (d *messageDump) inDoubt(err error) error {
-	first, last := int(d.transfer.Done()+1), int(d.transfer.Read.Messages)
-	err = fmt.Errorf("%w; later messages may have been written too: %s of the input", err, numbered(first, last))
-	if d.transfer.Remove {
-		return err
-	}
-	return fmt.Errorf("%w; if the output has them, continue with -r %d.., and use -r %d.. otherwise", err, last+1, first)
+	return nil
 }
 
 func (d *messageDump) summarize(label string, files int, c qload.Count) {
