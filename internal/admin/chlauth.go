@@ -335,6 +335,9 @@ func (x *exec) runcheck() *attr.Reply {
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, err.Error())
 	}
 	reply := command.OrElse(x.chlauthRows(list), &attr.Reply{})
+	if reply.Failed() {
+		return reply
+	}
 	if !slices.ContainsFunc(list, func(d *objdef.Def) bool { return d.Get("WARN") != "YES" }) { // no record decides
 		user := q.User
 		if o := x.m.Lookup(objdef.ClassChannel, q.Channel); o != nil {

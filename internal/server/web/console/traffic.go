@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
