@@ -34,7 +34,7 @@ type messageDump struct {
 	input, output *os.File
 	outputIsNew   bool         // this run created the file, and a second run with -f would refuse it
 	syncOutput    func() error // nil unless the file gets the only copy
-	outputKept    int64        // the length of output without the messages of the open unit of work; -1 unless it is a regular file
+	uncommitted   fileTail     // what the open unit of work has written to output
 }
 
 // Dmpmqmsg is the MQ program dmpmqmsg.
@@ -281,12 +281,15 @@ func (d *messageDump) openOutputFile() error {
 			return err
 		}
 		out = d.output
-		d.keepOutput()
 	}
-	d.transfer.ToFile = newWriter(out)
 	if regularFile(out) != nil && d.transfer.Remove {
 		d.syncOutput = out.(*os.File).Sync
 	}
+	if d.output != nil && regularFile(d.output) != nil {
+		d.uncommitted.file = d.output
+		out = &d.uncommitted
+	}
+	d.transfer.ToFile = newWriter(out)
 	return nil
 }
 
@@ -321,13 +324,16 @@ func (d *messageDump) commit() (err error) {
 	if err == nil && d.outputFile == "stdout" && d.Has("-I") {
 		err = d.AwaitReader(0)
 	}
-	if err == nil {
-		d.keepOutput() // before the commit, whose outcome may stay unknown
+	if err != nil {
+		return err
 	}
 	for _, conn := range slices.Backward(d.conns) {
 		if err == nil {
 			err = conn.Commit(d.Ctx)
 		}
+	}
+	if err == nil || interrupted(err) || d.transfer.Remove { // a move risks a duplicate rather than the only copy
+		d.uncommitted.keep()
 	}
 	return err
 }
@@ -356,7 +362,8 @@ func (d *messageDump) copyMessages() error {
 		t.Summary.Print(d.Stdout)
 	}
 	if err != nil {
-		return errors.Join(d.withAdvice(err), d.dropUncommittedOutput())
+		dropped := d.uncommitted.drop()
+		return d.withAdvice(err, dropped)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package messaging
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -11,26 +12,41 @@ import (
 
 // What a failed dmpmqmsg leaves in its file, and how it tells the user to continue.
 
-// keepOutput protects what the file has so far from dropUncommittedOutput.
-func (d *messageDump) keepOutput() {
-	if d.output == nil {
-		return
-	}
-	d.outputKept = -1
-	if info := regularFile(d.output); info != nil {
-		d.outputKept = info.Size()
-	}
+// fileTail writes to a regular file, and can take back what it has written since keep.
+type fileTail struct {
+	file          *os.File // nil if the output is anything else
+	start, length int64
 }
 
-// dropUncommittedOutput removes the messages that are still on their queue. Otherwise the next run would double them.
-func (d *messageDump) dropUncommittedOutput() error {
-	if d.output == nil || d.outputKept < 0 {
-		return nil
+func (t *fileTail) Write(p []byte) (int, error) {
+	if t.length == 0 {
+		info, err := t.file.Stat()
+		if err != nil {
+			return 0, err
+		}
+		t.start = info.Size()
 	}
-	return d.output.Truncate(d.outputKept)
+	n, err := t.file.Write(p)
+	t.length += int64(n)
+	return n, err
 }
 
-func (d *messageDump) withAdvice(err error) error {
+func (t *fileTail) keep() { t.length = 0 }
+
+// drop reports whether the file now lacks the tail. It leaves a file alone that another program has changed meanwhile.
+func (t *fileTail) drop() bool {
+	if t.file == nil || t.length == 0 {
+		return t.file != nil
+	}
+	info, err := t.file.Stat()
+	if err != nil || info.Size() != t.start+t.length {
+		return false
+	}
+	return t.file.Truncate(t.start) == nil
+}
+
+// withAdvice takes whether the output file ends at the last commit.
+func (d *messageDump) withAdvice(err error, fileIsExact bool) error {
 	t := &d.transfer
 	rest := t.Filter.RangeAfter(t.Done())
 	switch {
@@ -40,7 +56,7 @@ func (d *messageDump) withAdvice(err error) error {
 		return d.inDoubt(err)
 	case t.Done() == 0 || t.Remove || rest == "":
 		return err
-	case t.ToFile != nil && (d.output == nil || d.outputKept < 0):
+	case t.ToFile != nil && !fileIsExact:
 		return fmt.Errorf("%w; continue with -r %s once that is fixed, and discard any later messages in this output", err, rest)
 	}
 	return fmt.Errorf("%w; continue with -r %s once that is fixed", err, rest)
@@ -54,6 +70,8 @@ func (d *messageDump) inDoubt(err error) error {
 	switch {
 	case t.Remove:
 		return err
+	case t.ToFile != nil && len(t.ToQueues) > 0:
+		return fmt.Errorf("%w; the file has them, so check the output queue", err)
 	case with == "":
 		return fmt.Errorf("%w; if the output lacks them, continue with -r %s", err, without)
 	}
