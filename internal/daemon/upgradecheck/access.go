@@ -80,19 +80,20 @@ func (c *checker) checkPartners(qmgr *objdef.Def) {
 			"If one must, choose the channel's user with MCAUSER or a CHLAUTH record")
 }
 
-// checkNetworkViewers finds the partners that only the lack of PUT on the command queue kept from seeing the network.
+// checkNetworkViewers finds the partners that only the lack of PUT or SETALL on the command queue kept from seeing the network.
 func (c *checker) checkNetworkViewers(qmgr *objdef.Def) {
 	records := auth.NewRecords(nil)
 	for _, d := range c.byClass[objdef.ClassAuthrec] {
 		records.Set(access.RecordOf(d))
 	}
+	const toDeliver = auth.Put | auth.SetAll
 	gainsView := func(user string) bool {
 		if user == "" {
 			return false
 		}
 		a := c.Account(user)
 		return !a.Admin && records.Granted("QMGR", objdef.SelfProfile, user, a.Groups)&auth.Display != 0 &&
-			records.Granted("QUEUE", commandQueue, user, a.Groups)&auth.Put == 0
+			records.Granted("QUEUE", commandQueue, user, a.Groups)&toDeliver != toDeliver
 	}
 	var receivers, viewers []string
 	for _, d := range c.byClass[objdef.ClassChannel] {
