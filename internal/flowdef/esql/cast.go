@@ -34,8 +34,7 @@ type castOptions struct {
 	format              string
 	hasCCSID, hasFormat bool
 	page                int64
-	now                 int64 // as a local TIMESTAMP
-	zone                int64 // local offset from GMT in microseconds
+	zone                *localZone
 	charsets            Charsets
 }
 
@@ -338,18 +337,16 @@ func castToMoment(v Value, t declType, o castOptions) (Value, error) {
 	us := micros(v)
 	from, to := isGMT(v.kind), isGMT(t.kind)
 	bare := v.kind == Date || t.kind == Date // a date has no zone
-	if v.kind == Time {
-		us += floorDiv(o.now, usDay) * usDay
-	} else if v.kind == GMTTime {
-		us += floorDiv(o.now-o.zone, usDay) * usDay
+	if v.kind == Time || v.kind == GMTTime {
+		us += o.zone.today(from)
 	}
 	switch {
 	case (v.kind == Time || v.kind == GMTTime) && t.kind == Date:
 		return Value{}, noCast(v, t)
 	case from && !to && !bare:
-		us += o.zone
+		us += o.zone.offsetOf(v.kind, us)
 	case !from && to && !bare:
-		us -= o.zone
+		us -= o.zone.offsetOf(v.kind, us)
 	}
 	return moment(t.kind, us)
 }

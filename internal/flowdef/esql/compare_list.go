@@ -64,7 +64,7 @@ func (m *machine) sameTree(left, right *Node, ownValues bool) (bool, error) {
 		case a.value.IsNull() || b.value.IsNull():
 			return false, nil
 		default:
-			if order, err := compare(a.value, b.value, m.zone); order != 0 || err != nil {
+			if order, err := compare(a.value, b.value, &m.zone); order != 0 || err != nil {
 				return false, err
 			}
 		}

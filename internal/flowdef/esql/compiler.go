@@ -90,6 +90,7 @@ type part struct {
 	routines  map[scopedName][]*routine
 	modules   map[*File][]*Module
 	faults    Faults
+	advice    Faults
 }
 
 // linker divides the files of one program into parts. Files are numbered by their place in the program.
@@ -153,6 +154,7 @@ func (l *linker) link() *Program {
 		if !seen[part] {
 			seen[part] = true
 			p.parts, p.faults = append(p.parts, part), append(p.faults, part.faults...)
+			p.advice = append(p.advice, part.advice...)
 		}
 	}
 	p.faults.sort()
@@ -233,7 +235,7 @@ func (l *linker) compile(visible []int, needed map[int][]symbol) *part {
 	for _, m := range p.prog.modules {
 		compiled.modules[m.src.File] = append(compiled.modules[m.src.File], m)
 	}
-	compiled.faults = p.prog.faults
+	compiled.faults, compiled.advice = p.prog.faults, p.prog.advice
 	for f, wanted := range p.wanted {
 		if f.addWants(wanted) {
 			l.retry = true

@@ -9,6 +9,7 @@ import (
 // copier copies trees. A parsed body that has not changed is copied as its bytes.
 type copier struct {
 	generic bool // drop the types of the source's domain
+	toJSON  bool // the attributes of an element with text stay attributes, which JSON omits
 	weigh   bool // count source bytes, because the copy may outlive the message that they came with
 }
 
@@ -68,7 +69,7 @@ func (k copier) clone(top *Node) *Node {
 
 func (k copier) alone(n *Node) *Node {
 	c := &Node{Type: n.Type, pristine: n.pristine, base64: n.base64 && !k.generic, Namespace: n.Namespace, Name: n.Name, value: n.value}
-	if k.generic && !n.IsAnnotation() {
+	if k.generic && !n.IsAnnotation() && !(k.toJSON && n.IsAttributeOfText()) {
 		c.Type = n.Type.Class()
 	}
 	if s := n.source(); s != nil {
@@ -98,6 +99,11 @@ func (n *Node) IsAnnotation() bool {
 	return false
 }
 
+// IsAttributeOfText reports whether n is an XML attribute of an element that has text.
+func (n *Node) IsAttributeOfText() bool {
+	return n.Type == XMLNSCAttribute && n.parent != nil && strings.TrimSpace(n.parent.value.Plain()) != ""
+}
+
 // Assign makes n hold a copy of what src holds, as SET does.
 func (mem *Memory) Assign(n, src *Node) error {
 	return mem.assign(n, src, n.parent != nil)
@@ -108,7 +114,7 @@ func (mem *Memory) assign(n, src *Node, weigh bool) error {
 	if s := src.source(); s != nil && from == "" { // a body that was parked in the Environment
 		from = s.name
 	}
-	k := copier{generic: from != "" && to != "" && family(from) != family(to), weigh: weigh}
+	k := copier{generic: from != "" && to != "" && family(from) != family(to), toJSON: to == "JSON", weigh: weigh}
 	if k.generic {
 		if err := mem.Expand(src); err != nil {
 			return err

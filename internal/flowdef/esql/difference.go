@@ -16,7 +16,7 @@ func (x *difference) eval(m *machine) (Value, error) {
 		return Value{}, err
 	}
 	if a.kind != b.kind {
-		if a, b, err = together(a, b, m.zone); err != nil {
+		if a, b, err = together(a, b, &m.zone); err != nil {
 			return Value{}, err
 		}
 	}

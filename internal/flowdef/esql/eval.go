@@ -3,7 +3,6 @@ package esql
 import (
 	"math"
 	"slices"
-	"strings"
 	"unicode/utf8"
 )
 
@@ -23,7 +22,7 @@ func (x *binary) eval(m *machine) (Value, error) {
 	switch x.op {
 	case opAdd, opSub, opMul, opDiv:
 		if x.op == opSub && l.kind.isTime() && r.kind.isTime() && isGMT(l.kind) != isGMT(r.kind) {
-			if l, r, err = together(l, r, m.zone); err != nil {
+			if l, r, err = together(l, r, &m.zone); err != nil {
 				return Value{}, err
 			}
 		}
@@ -40,7 +39,7 @@ func (x *binary) eval(m *machine) (Value, error) {
 func (m *machine) relation(op operator, l, r Value) (Value, error) {
 	c, err := int(cmp64(l.n, r.n)), error(nil)
 	if l.kind != Integer || r.kind != Integer {
-		if c, err = compare(l, r, m.zone); err != nil {
+		if c, err = compare(l, r, &m.zone); err != nil {
 			return Value{}, err
 		}
 	}
@@ -473,7 +472,7 @@ func (x *bitStream) eval(m *machine) (Value, error) {
 	if n == nil || err != nil {
 		return Value{}, err
 	}
-	o, err := m.parseOptions(&x.parse)
+	o, err := m.parseOptions(&x.parse, n.prev)
 	if err != nil {
 		return Value{}, err
 	}
@@ -512,8 +511,8 @@ func (m *machine) domain(name string) (Domain, error) {
 	return nil, fail(0, "there is no parser for the domain %s: use XMLNSC, JSON, BLOB, MQMD, MQRFH2 or MQDLH", char(name))
 }
 
-// parseOptions evaluates what PARSE and ASBITSTREAM say.
-func (m *machine) parseOptions(c *parseClause) (ParseOptions, error) {
+// parseOptions evaluates what PARSE and ASBITSTREAM say. before is the previous sibling of their field, or nil.
+func (m *machine) parseOptions(c *parseClause, before *Node) (ParseOptions, error) {
 	o := ParseOptions{Memory: m.memory, Now: m.inv.Now}
 	for _, e := range []struct {
 		x  expr
@@ -541,12 +540,31 @@ func (m *machine) parseOptions(c *parseClause) (ParseOptions, error) {
 		}
 		*e.to = v.s
 	}
-	if l, ok := c.options.(*literal); ok {
-		o.FolderOnly = strings.Contains(l.v.s, "FOLDERBITSTREAM")
-	} else if c.options != nil {
-		v, err := c.options.eval(m)
-		o.FolderOnly = v.kind == Integer && v.n&constants["FOLDERBITSTREAM"].n != 0
-		return o, err
+	if c.options == nil {
+		return o, nil
 	}
-	return o, nil
+	v, err := c.options.eval(m)
+	if v.kind == Integer {
+		o.FolderOnly = v.n&folderBitStream != 0
+	}
+	if v.kind == Integer && v.n&embeddedBitStream != 0 && err == nil {
+		err = m.inheritEncoding(&o, before)
+	}
+	return o, err
+}
+
+// inheritEncoding takes the CCSID and encoding that o lacks from a header or the nearest one before it, for EmbeddedBitStream.
+func (m *machine) inheritEncoding(o *ParseOptions, header *Node) error {
+	for ; header != nil && (o.CCSID <= 0 || o.Encoding == 0); header = header.prev {
+		if err := m.memory.Expand(header); err != nil {
+			return err
+		}
+		if c := header.Child("CodedCharSetId"); c != nil && c.value.kind == Integer && o.CCSID <= 0 {
+			o.CCSID = max(0, c.value.n)
+		}
+		if c := header.Child("Encoding"); c != nil && c.value.kind == Integer && o.Encoding == 0 {
+			o.Encoding = c.value.n
+		}
+	}
+	return nil
 }

@@ -17,6 +17,9 @@ func (s *setStmt) exec(m *machine) (flow, error) {
 	if src, ok := s.x.(*path); ok && !s.target.scalar() && !(src.scalar()) && (src.v == nil || src.v.typ.kind != nsKind) {
 		return flow{}, m.storeField(s.target, src)
 	}
+	if row, ok := s.x.(*rowExpr); ok {
+		return flow{}, m.storeRow(s.target, row)
+	}
 	if l, ok := s.x.(listExpr); ok && !s.target.scalar() {
 		if _, isPath := l.(*path); !isPath {
 			return flow{}, m.storeOne(s.target, l)
@@ -135,6 +138,16 @@ func (m *machine) ensureLike(target *path, src *Node) (*Node, error) {
 	return n, err
 }
 
+// storeRow is SET field = ROW(…): the columns are assigned below the field, whose other children stay.
+func (m *machine) storeRow(target *path, row *rowExpr) error {
+	to, err := m.ensure(target)
+	if err != nil {
+		return err
+	}
+	defer target.keepType(to, to.Type)
+	return m.addColumns(to, row.items)
+}
+
 // storeOne is SET field = the first of a list of elements.
 func (m *machine) storeOne(target *path, l listExpr) error {
 	nodes, owned, err := l.list(m)
@@ -227,7 +240,7 @@ func (s *createStmt) exec(m *machine) (flow, error) {
 		return flow{}, err
 	}
 	if s.pos == posField {
-		if err = s.fill(m, at); err == nil && s.as != nil {
+		if err = s.fill(m, at, nil); err == nil && s.as != nil {
 			*m.slot(s.as) = variable{node: at, moved: true}
 		}
 		return flow{}, err
@@ -254,7 +267,7 @@ func (s *createStmt) exec(m *machine) (flow, error) {
 	if err := m.memory.Expand(parent); err != nil {
 		return flow{}, err
 	}
-	if err := m.prepare(n, parent, func() error { return s.fill(m, n) }); err != nil {
+	if err := m.prepare(n, parent, func() error { return s.fill(m, n, siblingBefore(s.pos, at)) }); err != nil {
 		return flow{}, err
 	}
 	place(n, s.pos, at)
@@ -272,6 +285,19 @@ func (m *machine) expandFor(at *Node, pos position) error {
 	return nil
 }
 
+// siblingBefore returns the element that a new one will follow, or nil.
+func siblingBefore(pos position, at *Node) *Node {
+	switch pos {
+	case posLast:
+		return at.last
+	case posPrevious:
+		return at.prev
+	case posNext:
+		return at
+	}
+	return nil
+}
+
 func place(n *Node, pos position, at *Node) {
 	switch pos {
 	case posFirst:
@@ -285,8 +311,8 @@ func place(n *Node, pos position, at *Node) {
 	}
 }
 
-// fill applies the clauses of CREATE to an element.
-func (s *createStmt) fill(m *machine, n *Node) error {
+// fill applies the clauses of CREATE to an element. before is the sibling that it will follow, or nil.
+func (s *createStmt) fill(m *machine, n, before *Node) error {
 	if s.from != nil {
 		src, err := m.find(s.from)
 		if err == nil && src != nil {
@@ -319,7 +345,7 @@ func (s *createStmt) fill(m *machine, n *Node) error {
 	case s.parse == nil:
 		return nil
 	case s.domain != nil:
-		return m.parseInto(n, s.parse)
+		return m.parseInto(n, before, s.parse)
 	}
 	return s.parseElement(m, n)
 }
@@ -327,7 +353,7 @@ func (s *createStmt) fill(m *machine, n *Node) error {
 // parseElement is PARSE without DOMAIN: the parser is that of the tree around, and n becomes the element that the bytes hold.
 func (s *createStmt) parseElement(m *machine, n *Node) error {
 	top := NewPart(n.domainName())
-	if err := m.parseInto(top, s.parse); err != nil {
+	if err := m.parseInto(top, nil, s.parse); err != nil {
 		return err
 	}
 	src := top.last
@@ -344,7 +370,7 @@ func (s *createStmt) parseElement(m *machine, n *Node) error {
 	return m.applyNames(&s.names, n)
 }
 
-func (m *machine) parseInto(n *Node, c *parseClause) error {
+func (m *machine) parseInto(n, before *Node, c *parseClause) error {
 	v, err := c.data.eval(m)
 	if err != nil || v.IsNull() {
 		return err
@@ -352,7 +378,7 @@ func (m *machine) parseInto(n *Node, c *parseClause) error {
 	if !v.kind.isString() {
 		return fail(0, "PARSE takes a BLOB, BIT or CHARACTER, not %s", v.withType())
 	}
-	o, err := m.parseOptions(c)
+	o, err := m.parseOptions(c, before)
 	if err != nil {
 		return err
 	}
@@ -495,7 +521,7 @@ func moveFrom(cur *Node, pos position) (*Node, func(*Node) *Node) {
 
 // wanted is what MOVE stops at.
 func (s *moveStmt) wanted(m *machine, cur *Node) (matcher, error) {
-	w := matcher{nameTest: nameTest{any: true, nsAny: true, class: s.names.class}}
+	w := matcher{nameTest: nameTest{any: true, nsAny: s.names.name == nil || s.names.anyNamespace, class: s.names.class}}
 	if s.repeatType {
 		if w.hasType, w.typ = true, cur.Type; cur.Type.isElement() { // whether an item has children does not end a list
 			w.typ = XMLElement

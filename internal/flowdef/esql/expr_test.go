@@ -282,7 +282,7 @@ func TestStringFunctions(t *testing.T) {
 	TRIM(BOTH 'x' FROM 'xxaxx') => 'a'
 	TRIM('x' FROM 'xax') => 'a'
 	TRIM(LEADING '0' FROM '0070') => '70'
-	TRIM('xy' FROM 'xyxyaxyx') => 'axyx'
+	TRIM('xy' FROM 'xyxyaxyx') => 'a'
 	TRIM(X'0001000000') => X'01'
 	LTRIM('  a ') => 'a '
 	RTRIM('  a ') => '  a'

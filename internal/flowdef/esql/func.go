@@ -65,7 +65,7 @@ var integersFrom = map[string]int{
 func WholeAsInteger(v Value) Value {
 	if v.kind == Float || v.kind == Decimal {
 		if n, err := numberToInt(v, typeOf(Integer)); err == nil {
-			if order, _ := compare(n, v, 0); order == 0 {
+			if order, _ := compare(n, v, nil); order == 0 {
 				return n
 			}
 		}
@@ -163,6 +163,9 @@ func (p *parser) trim(t token) expr {
 		what = p.expr()
 	}
 	if p.accept("FROM") {
+		if what != nil && !isOneUnit(what) {
+			p.changed(t.pos, "TRIM removes any of the given characters, not only repetitions of the whole string")
+		}
 		return callOf(t, name, p.expr(), what)
 	}
 	return callOf(t, name, what)
@@ -266,5 +269,5 @@ func (p *parser) asBitStream(t token) expr {
 }
 
 func (p *parser) row(t token) expr {
-	return &rowExpr{Pos: t.pos, items: p.items()}
+	return &rowExpr{Pos: t.pos, items: p.items(true)}
 }

@@ -268,14 +268,14 @@ func sleep(m *machine, a []Value) (Value, error) {
 
 // eval: the moments are those at which the run began.
 func (x *special) eval(m *machine) (Value, error) {
-	gmt := m.local - m.zone
+	gmt := m.zone.now - m.zone.offset
 	switch x.name {
 	case "CURRENT_DATE":
-		return moment(Date, m.local)
+		return moment(Date, m.zone.now)
 	case "CURRENT_TIME":
-		return moment(Time, m.local)
+		return moment(Time, m.zone.now)
 	case "CURRENT_TIMESTAMP":
-		return moment(Timestamp, m.local)
+		return moment(Timestamp, m.zone.now)
 	case "CURRENT_GMTDATE":
 		return moment(Date, gmt)
 	case "CURRENT_GMTTIME":
@@ -283,7 +283,7 @@ func (x *special) eval(m *machine) (Value, error) {
 	case "CURRENT_GMTTIMESTAMP":
 		return moment(GMTTimestamp, gmt)
 	case "LOCAL_TIMEZONE":
-		return Value{kind: Interval, n: m.zone, unit: unit{uHour, uMinute}, zone: true}, nil
+		return Value{kind: Interval, n: m.zone.offset, unit: unit{uHour, uMinute}, zone: true}, nil
 	case "MESSAGEFLOWLABEL":
 		return Char(m.inv.MessageFlowLabel), nil
 	case "NODELABEL":

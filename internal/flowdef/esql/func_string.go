@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"math"
 	"strings"
+	"unicode/utf8"
 )
 
 // String functions. CHARACTER is counted in characters, BLOB in bytes, BIT in digits; positions begin with 1.
@@ -193,7 +194,7 @@ func mapCase(name string, v Value, f func(string) string) (Value, error) {
 	return char(f(v.s)), nil
 }
 
-// trimmer cuts blanks or zeros, or repetitions of the string that is given, at the ends.
+// trimmer removes any of the given characters, bytes or bits from the ends of a string. The default is a blank or zero.
 func trimmer(leading, trailing bool) func(*machine, []Value) (Value, error) {
 	padding := map[Kind]string{Character: " ", Blob: "\x00", Bit: "0"}
 	return func(_ *machine, a []Value) (Value, error) {
@@ -204,15 +205,56 @@ func trimmer(leading, trailing bool) func(*machine, []Value) (Value, error) {
 		if len(a) == 2 {
 			what = a[1].s
 		}
+		set := newUnitSet(v.kind, what)
 		from, to := 0, len(v.s)
-		for leading && what != "" && strings.HasPrefix(v.s[from:], what) {
-			from += len(what)
+		for leading && from < to {
+			r, size := utf8.DecodeRuneInString(v.s[from:])
+			if size = set.match(v.s[from], r, size); size == 0 {
+				break
+			}
+			from += size
 		}
-		for trailing && what != "" && strings.HasSuffix(v.s[from:to], what) {
-			to -= len(what)
+		for trailing && from < to {
+			r, size := utf8.DecodeLastRuneInString(v.s[from:to])
+			if size = set.match(v.s[to-1], r, size); size == 0 {
+				break
+			}
+			to -= size
 		}
 		return v.slice(from, to), nil
 	}
+}
+
+// unitSet is a set of characters, bytes or bits.
+type unitSet struct {
+	bytes [256]bool
+	runes map[rune]bool // the characters of more than one byte
+}
+
+func newUnitSet(k Kind, units string) (s unitSet) {
+	for i := 0; i < len(units); {
+		r, size := utf8.DecodeRuneInString(units[i:])
+		if k != Character || size == 1 {
+			s.bytes[units[i]], size = true, 1
+		} else if s.runes == nil {
+			s.runes = map[rune]bool{r: true}
+		} else {
+			s.runes[r] = true
+		}
+		i += size
+	}
+	return s
+}
+
+// match returns the number of bytes to remove: 1 if the set has the byte b, size if it has the character r, or else 0.
+func (s *unitSet) match(b byte, r rune, size int) int {
+	switch {
+	case s.bytes[b]:
+		return 1
+	case s.runes[r]:
+		return size
+	}
+	return 0
 }
 
 func translateBytes(a []Value) Value {

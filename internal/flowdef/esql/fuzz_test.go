@@ -80,7 +80,8 @@ func FuzzSplice(f *testing.F) {
 // words are the texts of a source's tokens.
 func words(src string) []string {
 	var out []string
-	for _, t := range lex(src) {
+	tokens, _ := lex(src)
+	for _, t := range tokens {
 		if t.kind != tEOF {
 			out = append(out, src[t.off:t.end])
 		}
@@ -170,7 +171,7 @@ func FuzzCast(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, s, format string) {
-		o := castOptions{zone: usHour}
+		o := castOptions{zone: new(zoneAt(testNow))}
 		for k := Boolean; k <= Bit; k++ {
 			to := typeOf(k)
 			if k == Interval {

@@ -43,17 +43,19 @@ type lexer struct {
 	bol  int // where the line starts
 	// The last place that was asked for: columns are counted from there.
 	seen, col int
+
+	hiddenCode []Pos // comments that begin with !{
 }
 
 // lex never fails: what is no token is a tBad.
-func lex(src string) []token {
+func lex(src string) (tokens []token, hiddenCode []Pos) {
 	l := &lexer{src: strings.TrimPrefix(src, "\uFEFF"), line: 1, col: 1}
 	out := make([]token, 0, len(src)/6+8)
 	for {
 		t := l.next()
 		out = append(out, t)
 		if t.kind == tEOF {
-			return out
+			return out, l.hiddenCode
 		}
 	}
 }
@@ -126,6 +128,7 @@ func (l *lexer) space() (token, bool) {
 		case c == ' ' || c == '\t' || c == '\r' || c == '\f' || c == '\v':
 			l.off++
 		case c == '-' && l.peek(1) == '-':
+			l.noteHiddenCode()
 			n := strings.IndexByte(l.src[l.off:], '\n')
 			if n < 0 {
 				n = len(l.src) - l.off
@@ -137,6 +140,7 @@ func (l *lexer) space() (token, bool) {
 			}
 			l.off += n
 		case c == '/' && l.peek(1) == '*':
+			l.noteHiddenCode()
 			start := token{kind: tBad, text: "a comment /* without a closing */", off: l.off, pos: l.pos(l.off)}
 			from := l.off
 			if !l.comment() {
@@ -153,6 +157,13 @@ func (l *lexer) space() (token, bool) {
 		}
 	}
 	return token{}, true
+}
+
+// noteHiddenCode is called at the start of a comment.
+func (l *lexer) noteHiddenCode() {
+	if l.peek(2) == '!' && l.peek(3) == '{' {
+		l.hiddenCode = append(l.hiddenCode, l.pos(l.off))
+	}
 }
 
 // comment skips one, and those inside of it: real modules comment out code that has comments.

@@ -203,7 +203,7 @@ func parseFloat(s string) (Value, bool) {
 
 // compare orders two values that are not NULL: -1, 0 or 1. Sides of different types are brought together first: a CHARACTER
 // becomes what the other is, numbers become the wider of the two.
-func compare(a, b Value, zone int64) (int, error) {
+func compare(a, b Value, zone *localZone) (int, error) {
 	if a.kind != b.kind {
 		var err error
 		if a, b, err = together(a, b, zone); err != nil {
@@ -246,7 +246,7 @@ func compare(a, b Value, zone int64) (int, error) {
 }
 
 // together applies the implicit casts of comparisons.
-func together(a, b Value, zone int64) (Value, Value, error) {
+func together(a, b Value, zone *localZone) (Value, Value, error) {
 	var err error
 	switch {
 	case a.kind.isNumber() && b.kind.isNumber():

@@ -199,8 +199,9 @@ func (p *parser) parseFile(f *File) {
 
 func (p *parser) open(text string) {
 	p.src = strings.TrimPrefix(text, "\uFEFF")
-	p.toks = lex(p.src)
-	p.i, p.t, p.failed = 0, p.toks[0], false
+	tokens, hiddenCode := lex(p.src)
+	p.toks, p.i, p.t, p.failed = tokens, 0, tokens[0], false
+	p.adviseOfHiddenCode(hiddenCode)
 }
 
 func (p *parser) source() {

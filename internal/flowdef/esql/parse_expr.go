@@ -341,7 +341,7 @@ func (p *parser) checkCast(c *castExpr) {
 	}
 	tokens, timeErr := splitPattern(format.v.s)
 	hasFields := slices.ContainsFunc(tokens, func(t patternToken) bool { return t.letter != 0 })
-	_, numberErr := parseNumberPattern(format.v.s)
+	number, numberErr := parseNumberPattern(format.v.s)
 	kind := c.to.kind
 	if kind == Character {
 		kind = staticKind(c.of[0])
@@ -350,6 +350,7 @@ func (p *parser) checkCast(c *castExpr) {
 	switch {
 	case kind.isNumber(), kind == Null && !hasFields && strings.ContainsAny(format.v.s, "#0"):
 		err = numberErr
+		p.adviseOfNumberPattern(format.Pos, number, c.to.kind, err)
 	case kind.isTime(), kind == Null:
 		err = timeErr
 	default:
@@ -471,16 +472,18 @@ func (p *parser) selectItems(s *selectExpr) {
 		s.items = []selectItem{{x: p.expr()}}
 		return
 	}
-	s.items = p.items()
+	s.items = p.items(false)
 }
 
-// items reads expr [AS name] with commas between.
-func (p *parser) items() []selectItem {
+// items reads expr [AS name] with commas between. In a ROW, a list without AS gives fields named after its position: Column0.
+func (p *parser) items(inRow bool) []selectItem {
 	var out []selectItem
 	for !p.failed {
 		it := selectItem{x: p.anyExpr()}
 		if p.accept("AS") {
 			p.itemTarget(&it)
+		} else if _, isPath := it.x.(*path); inRow && isList(it.x) && !isPath && p.rt != nil {
+			it.set = &setStmt{target: p.columnPath(pathElem{name: "Column" + strconv.Itoa(len(out)), index: indexAll}), x: it.x}
 		} else if f, ok := p.one(it.x).(*path); ok {
 			if it.name = f.name; len(f.elems) > 0 {
 				it.name = f.elems[len(f.elems)-1].name
@@ -501,13 +504,17 @@ func (p *parser) itemTarget(it *selectItem) {
 		p.advance()
 		return
 	}
-	target := &path{Pos: p.t.pos, name: "ROW", v: &variableRef{slot: p.rt.slots, typ: typeOf(refKind)}}
-	p.rt.slots++
-	target.elems = []pathElem{p.pathElem()}
-	target.many = target.elems[0].index == indexAll
+	target := p.columnPath(p.pathElem())
 	p.pathElems(target)
 	it.set = &setStmt{target: target, x: it.x}
 	p.checkSet(it.set)
+}
+
+// columnPath begins a path at a hidden reference to the row that is being filled.
+func (p *parser) columnPath(first pathElem) *path {
+	row := &variableRef{slot: p.rt.slots, typ: typeOf(refKind)}
+	p.rt.slots++
+	return &path{Pos: first.Pos, name: "ROW", v: row, elems: []pathElem{first}, many: first.index == indexAll}
 }
 
 func (p *parser) listConstructor() expr {

@@ -96,8 +96,8 @@ func quotedText(p string) (text string, n int, ok bool) {
 	return "", 0, false
 }
 
-// formatPattern writes a moment; zone is the local offset in microseconds.
-func formatPattern(v Value, p string, zone int64) (string, error) {
+// formatPattern writes a moment.
+func formatPattern(v Value, p string, local *localZone) (string, error) {
 	if (v.kind == Time || v.kind == GMTTime) && (p == "I" || p == "IU") {
 		p = "T" + p[1:]
 	}
@@ -107,8 +107,9 @@ func formatPattern(v Value, p string, zone int64) (string, error) {
 	}
 	us := micros(v)
 	day := floorDiv(us, usDay)
-	if v.kind == GMTTime || v.kind == GMTTimestamp {
-		zone = 0
+	var zone int64
+	if !isGMT(v.kind) {
+		zone = local.offsetOf(v.kind, us)
 	}
 	var b strings.Builder
 	for _, t := range tokens {
@@ -260,7 +261,7 @@ func (g *parsed) day() (day int64, valid bool) {
 }
 
 // parsePattern reads a text by a pattern; fields that the pattern does not name are those of 1970-01-01 00:00:00.
-func parsePattern(k Kind, s, p string, zone int64) (Value, error) {
+func parsePattern(k Kind, s, p string, zone *localZone) (Value, error) {
 	if (k == Time || k == GMTTime) && (p == "I" || p == "IU") && strings.Index(s, ":") == 2 {
 		p = "T"
 	}
@@ -296,7 +297,7 @@ func parsePattern(k Kind, s, p string, zone int64) (Value, error) {
 	return got.value(k, s, zone)
 }
 
-func (g *parsed) value(k Kind, s string, zone int64) (Value, error) {
+func (g *parsed) value(k Kind, s string, zone *localZone) (Value, error) {
 	if g.half && g.hour <= 12 {
 		g.hour %= 12
 		if g.pm {
@@ -313,8 +314,11 @@ func (g *parsed) value(k Kind, s string, zone int64) (Value, error) {
 	}
 	if g.hasZone && k != Date { // the text says its zone: shown in ours
 		us -= g.zone
-		if k == Time || k == Timestamp {
-			us += zone
+		switch k {
+		case Time:
+			us += zone.offsetOf(GMTTime, us)
+		case Timestamp:
+			us += zone.offsetOf(GMTTimestamp, us)
 		}
 	}
 	return moment(k, us)

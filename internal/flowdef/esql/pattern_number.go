@@ -7,13 +7,15 @@ import (
 )
 
 // FORMAT patterns of CAST between numbers and CHARACTER: #,##0.00;(#):groupsep=.:decsep=,
+// Where IBM's documentation is silent, the results are those of ICU.
 
-const affixSyntax = `((?:'[^']*'|[^'#0-9,.;*@])*)`
+const affixSyntax = `((?:'[^']*'|[^'#0-9,.;*@¤])*)`
 
 var (
-	numberSyntax = regexp.MustCompile(`^` + affixSyntax + `([#0,]*)(?:\.([#0]*))?(?:([Ee]\+?)(0+))?` + affixSyntax +
+	numberSyntax = regexp.MustCompile(`^` + affixSyntax + `([#0,]*)(\.[#0]*)?(?:([Ee]\+?)(0+))?` + affixSyntax +
 		`(;` + affixSyntax + `[#0,.]+(?:[Ee]\+?0+)?` + affixSyntax + `)?$`)
-	separatorSyntax = regexp.MustCompile(`:(groupsep|decsep)=(.)`)
+	separatorSyntax = regexp.MustCompile(`:(groupsep|decsep)=(.[^:;#0-9]*)`)
+	quotedSyntax    = regexp.MustCompile(`'[^']*'`)
 	unquoteAffix    = strings.NewReplacer("''", "'", "'", "")
 )
 
@@ -21,43 +23,76 @@ var (
 type affixes struct{ prefix, suffix string }
 
 type numberPattern struct {
-	positive, negative                 affixes
-	minWhole, minFraction, maxFraction int
-	groupSize                          int
-	groupSeparator, point              string
-	exponentMark                       string
-	exponentDigits                     int
-	shift                              int64 // 2 for a percentage
+	positive, negative       affixes
+	minWhole, maxWhole       int
+	minFraction, maxFraction int
+	firstGroup, otherGroups  int // digits in the rightmost group, and in each of the others; 0 without grouping
+	groupSeparator, point    string
+	namesSeparator           bool // the pattern has :groupsep=
+	alwaysPoint              bool // the digits end with the point
+	exponentMark             string
+	exponentDigits           int
+	shift                    int64 // 2 for percent, 3 for per mille
 }
 
 func parseNumberPattern(text string) (numberPattern, error) {
 	p := numberPattern{groupSeparator: ",", point: "."}
 	m := numberSyntax.FindStringSubmatch(separatorSyntax.ReplaceAllString(text, ""))
-	if m == nil || m[2]+m[3] == "" || len(text) > 200 {
+	if m == nil || strings.Trim(m[2]+m[3], ".") == "" || len(text) > 200 {
 		return p, fail(0, "FORMAT %s is not a supported number pattern, such as '#,##0.00'", char(text))
 	}
 	for _, s := range separatorSyntax.FindAllStringSubmatch(text, -1) {
 		if s[1] == "decsep" {
 			p.point = s[2]
 		} else {
-			p.groupSeparator = s[2]
+			p.groupSeparator, p.namesSeparator = s[2], true
 		}
 	}
-	prefix, whole, fraction, suffix := m[1], m[2], m[3], m[6]
+	prefix, suffix := m[1], m[6]
 	p.positive = affixes{unquoteAffix.Replace(prefix), unquoteAffix.Replace(suffix)}
 	p.negative = affixes{"-" + strings.TrimPrefix(p.positive.prefix, "+"), p.positive.suffix}
 	if m[7] != "" {
 		p.negative = affixes{unquoteAffix.Replace(m[8]), unquoteAffix.Replace(m[9])}
 	}
-	p.minWhole, p.minFraction, p.maxFraction = strings.Count(whole, "0"), strings.LastIndexByte(fraction, '0')+1, len(fraction)
-	if i := strings.LastIndexByte(whole, ','); i >= 0 {
-		p.groupSize = len(whole) - i - 1
-	}
-	p.exponentMark, p.exponentDigits = m[4], len(m[5])
-	if before, _, ok := strings.Cut(text, "%"); ok && strings.Count(before, "'")%2 == 0 {
+	p.exponentMark, p.exponentDigits, p.alwaysPoint = m[4], len(m[5]), m[3] == "."
+	p.setDigits(m[2], strings.TrimPrefix(m[3], "."))
+	if symbols := quotedSyntax.ReplaceAllString(prefix+" "+suffix, ""); strings.Contains(symbols, "%") {
 		p.shift = 2
+	} else if strings.Contains(symbols, "‰") {
+		p.shift = 3
 	}
 	return p, nil
+}
+
+// setDigits reads the parts of a pattern before and after the point.
+func (p *numberPattern) setDigits(whole, fraction string) {
+	p.minWhole, p.maxWhole = strings.Count(whole, "0"), len(whole)-strings.Count(whole, ",")
+	p.minFraction, p.maxFraction = strings.LastIndexByte(fraction, '0')+1, len(fraction)
+	if p.exponentMark != "" && p.minWhole+p.maxFraction == 0 { // #E0 keeps every digit
+		p.maxFraction = maxDigits - 1
+	}
+	if p.maxWhole == 0 && p.maxFraction > 0 {
+		p.minFraction = max(1, p.minFraction)
+	} else if p.minWhole == 0 && p.minFraction == 0 {
+		p.minWhole = 1
+	}
+	if groups := strings.Split(whole, ","); len(groups) > 1 {
+		p.firstGroup = len(groups[len(groups)-1])
+		if p.otherGroups = p.firstGroup; len(groups) > 2 && groups[len(groups)-2] != "" {
+			p.otherGroups = len(groups[len(groups)-2])
+		}
+	}
+}
+
+// isEngineering reports whether exponents are multiples of the number of digits before the point.
+func (p numberPattern) isEngineering() bool {
+	return p.exponentMark != "" && p.maxWhole > max(1, p.minWhole) && p.maxWhole <= 8
+}
+
+// writesDifferently reports whether release 0.10.0 wrote some numbers in another way with this pattern.
+func (p numberPattern) writesDifferently() bool {
+	return p.minWhole == 0 || p.firstGroup != p.otherGroups || p.isEngineering() || p.alwaysPoint || p.shift == 3 ||
+		p.maxFraction == maxDigits-1
 }
 
 func castWithNumberPattern(v Value, t declType, pattern string) (Value, error) {
@@ -84,48 +119,92 @@ func (p numberPattern) format(v Value) (Value, error) {
 		return Value{}, err
 	}
 	a := p.positive
-	digits, negative := strings.CutPrefix(v.d.Text('f'), "-")
-	if negative {
+	if v.d.Negative {
 		a = p.negative
 	}
-	whole, fraction, _ := strings.Cut(digits, ".")
-	whole = fmt.Sprintf("%0*s", p.minWhole, whole)
-	for i := len(whole) - p.groupSize; p.groupSize > 0 && i > 0; i -= p.groupSize {
-		whole = whole[:i] + p.groupSeparator + whole[i:]
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(v.d.Text('f'), "-"), ".")
+	whole, fraction = strings.TrimLeft(whole, "0"), strings.TrimRight(fraction, "0")
+	if whole == "" && exponent != "" && p.maxWhole > 0 {
+		whole = "0"
 	}
-	fraction = strings.TrimRight(fraction, "0")
-	if fraction += strings.Repeat("0", max(0, p.minFraction-len(fraction))); fraction != "" {
+	minWhole, minFraction := p.minWhole, p.minFraction
+	if p.isEngineering() { // the pattern counts significant digits
+		minWhole = min(1, minWhole)
+		minFraction += minWhole - max(minWhole, len(whole))
+	} else if p.exponentMark != "" {
+		minFraction -= max(0, len(whole)-minWhole)
+	}
+	fraction += strings.Repeat("0", max(0, minFraction-len(fraction)))
+	whole = p.group(strings.Repeat("0", max(0, minWhole-len(whole))) + whole)
+	if fraction != "" || p.alwaysPoint {
 		fraction = p.point + fraction
 	}
 	return char(a.prefix + whole + fraction + exponent + a.suffix), nil
 }
 
+// group puts the separators between the digits before the point.
+func (p numberPattern) group(digits string) string {
+	for i := len(digits) - p.firstGroup; p.firstGroup > 0 && i > 0; i -= p.otherGroups {
+		digits = digits[:i] + p.groupSeparator + digits[i:]
+	}
+	return digits
+}
+
 // round rounds to the pattern's digits and, for scientific notation, splits off the exponent.
 func (p numberPattern) round(v Value) (mantissa Value, exponent string, err error) {
-	power := func() int64 {
-		if p.exponentMark == "" || v.d.IsZero() {
-			return 0
-		}
-		return v.d.NumDigits() - v.scale() - int64(max(1, p.minWhole))
-	}
-	if v, err = rescale(v, int64(p.maxFraction)-power(), roundHalfEven); err != nil || p.exponentMark == "" {
+	if p.exponentMark == "" {
+		v, err = rescale(v, int64(p.maxFraction), roundHalfEven)
 		return v, "", err
 	}
-	n, mark := power(), p.exponentMark // rounding may have added a digit
-	if n < 0 {
+	var power int64
+	if !v.d.IsZero() {
+		magnitude := func() int64 { return v.d.NumDigits() - v.scale() } // digits before the point
+		if v, err = rescale(v, int64(p.minWhole+p.maxFraction)-magnitude(), roundHalfEven); err != nil {
+			return v, "", err
+		}
+		if step := int64(p.maxWhole); p.isEngineering() {
+			power = floorDiv(magnitude()-1, step) * step
+		} else {
+			power = magnitude() - int64(max(p.minWhole, min(1, p.maxWhole)))
+		}
+	}
+	mark := p.exponentMark
+	if power < 0 {
 		mark = mark[:1] + "-"
 	}
-	return shiftDecimal(v, -n), fmt.Sprintf("%s%0*d", mark, p.exponentDigits, abs64(n)), nil
+	return shiftDecimal(v, -power), fmt.Sprintf("%s%0*d", mark, p.exponentDigits, abs64(power)), nil
 }
 
 func (p numberPattern) parse(text string) (Value, bool) {
-	plain := strings.NewReplacer(p.point, ".", p.groupSeparator, "")
 	for i, a := range []affixes{p.positive, p.negative} {
 		digits, hasPrefix := strings.CutPrefix(text, a.prefix)
 		digits, hasSuffix := strings.CutSuffix(digits, a.suffix)
-		if v, ok := parseDecimal("-"[:i] + plain.Replace(digits)); ok && hasPrefix && hasSuffix {
+		if v, ok := p.parseDigits("-"[:i] + digits); ok && hasPrefix && hasSuffix {
 			return shiftDecimal(v, -p.shift), true
 		}
 	}
 	return Value{}, false
+}
+
+// parseDigits reads a number without its affixes. A separator is accepted only where the pattern would write it, because
+// anywhere else it may be a decimal comma.
+func (p numberPattern) parseDigits(text string) (Value, bool) {
+	whole, fraction, hasPoint := strings.Cut(text, p.point)
+	groups := strings.Split(whole, p.groupSeparator)
+	size, others := p.firstGroup, p.otherGroups
+	if size == 0 && p.namesSeparator {
+		size, others = 3, 3
+	}
+	for i := len(groups) - 1; i > 0; i, size = i-1, others {
+		if size == 0 || len(groups[i]) != size {
+			return Value{}, false
+		}
+	}
+	if whole = strings.Join(groups, ""); strings.Contains(whole, ".") {
+		return Value{}, false
+	}
+	if hasPoint {
+		whole += "." + fraction
+	}
+	return parseDecimal(whole)
 }

@@ -54,7 +54,7 @@ func (x *columnFunction) accumulate(m *machine, result Value) (Value, error) {
 	case x.name == "SUM":
 		return arith(opAdd, result, v)
 	}
-	c, err := compare(v, result, m.zone)
+	c, err := compare(v, result, &m.zone)
 	if x.name == "MAX" && c == 1 || x.name == "MIN" && c == -1 {
 		result = v
 	}

@@ -15,6 +15,7 @@ const (
 	SyntaxFault                       // text that cannot be parsed
 	UnsupportedFault                  // valid ESQL that is not implemented
 	EmptyFault                        // a source with nothing but comments
+	Advice                            // no error: the code runs, but may not do what its author expects
 )
 
 // maxFaults limits the errors kept for a routine, and those of each kind listed for a file.

@@ -175,8 +175,7 @@ type machine struct {
 	ret          Value
 	returned     bool
 	rand, uuids  sequence // apart, because a program can seed RAND
-	zone         int64
-	local        int64 // now, as a local TIMESTAMP
+	zone         localZone
 }
 
 // Run executes the module's Main. The error is an *Exception, or what Host or Interrupted returned.
@@ -230,14 +229,12 @@ func (m *Module) newMachine(inv *Invocation) *machine {
 			*t = NewRoot()
 		}
 	}
-	_, offset := inv.Now.Zone()
-	x := &machine{inv: inv, mod: m, lim: inv.Limits.orDefault(), rt: m.main, zone: int64(offset) * usSecond,
+	x := &machine{inv: inv, mod: m, lim: inv.Limits.orDefault(), rt: m.main, zone: zoneAt(inv.Now),
 		rand: sequence(inv.Seed), uuids: sequence(^inv.Seed),
 		module: make([]variable, m.slots), global: make([]variable, len(m.globals)), vars: make([]variable, m.frame)}
 	if x.memory = inv.Memory; x.memory == nil {
 		x.memory = &Memory{Resize: x.lim.checkMemory}
 	}
-	x.local = inv.Now.UnixMicro() + x.zone
 	x.properties = inv.OutputRoot.Child("Properties") != nil
 	return x
 }
@@ -382,7 +379,7 @@ func (m *machine) assign(ref *variableRef, v Value) error {
 }
 
 func (m *machine) castOptions() castOptions {
-	return castOptions{zone: m.zone, now: m.local, charsets: m.inv.Charsets}
+	return castOptions{zone: &m.zone, charsets: m.inv.Charsets}
 }
 
 // call runs a routine in a new frame.

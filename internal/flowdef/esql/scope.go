@@ -14,6 +14,7 @@ type sourceFile struct {
 	schema                       string
 	path                         []string
 	routines, modules, variables int
+	warnings                     Faults // for every module that uses the file
 }
 
 // site identifies a definition in both passes of the compiler.

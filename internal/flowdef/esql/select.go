@@ -71,7 +71,7 @@ func (x *selectExpr) row(m *machine) (*Node, error) {
 	if x.item {
 		return row, m.fillItem(row, x.items[0].x)
 	}
-	return row, m.fillRow(row, x.items)
+	return row, m.addColumns(row, x.items)
 }
 
 func (m *machine) copyChildrenOf(row, src *Node) error {
@@ -115,30 +115,66 @@ func (m *machine) fillItem(n *Node, x expr) error {
 	return m.setValue(n, v)
 }
 
-func (m *machine) fillRow(row *Node, items []selectItem) error {
+// addColumns assigns columns below row. A column replaces the first field of its name that row had before.
+func (m *machine) addColumns(row *Node, items []selectItem) error {
+	if err := m.memory.Expand(row); err != nil {
+		return err
+	}
+	var existing map[string]*Node
+	if row.first != nil {
+		existing = m.childrenNamed(row, items)
+	} else if row.Type == TypeNameValue && (row.value.IsNull() || row.domainName() == "JSON") { // JSON cannot hold both
+		m.memory.empty(row)
+		row.setType(TypeName)
+	}
 	for _, it := range items {
+		var err error
 		if it.set != nil {
 			m.slot(it.set.target.v).node = row
-			if _, err := it.set.exec(m); err != nil {
-				return err
-			}
-			continue
+			_, err = it.set.exec(m)
+		} else {
+			err = m.addColumn(row, it, existing)
 		}
-		c := &Node{Type: TypeName, Name: it.name}
-		if p, ok := it.x.(*path); ok && it.name == "" { // * or a computed name
-			if src, err := m.find(p); err == nil && src != nil {
-				c.Namespace, c.Name = src.Namespace, src.Name
-			}
-		}
-		if err := m.memory.Reserve(c.Size()); err != nil {
-			return err
-		}
-		row.Append(c)
-		if err := m.fillItem(c, it.x); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// childrenNamed finds the first child for each of the names that columns have.
+func (m *machine) childrenNamed(row *Node, items []selectItem) map[string]*Node {
+	found := map[string]*Node{}
+	for _, it := range items {
+		if it.name != "" && row.Type != JSONArray {
+			found[it.name], _ = m.nth(row, &matcher{nameTest: nameTest{name: it.name}}, 1)
+		}
+	}
+	return found
+}
+
+func (m *machine) addColumn(row *Node, it selectItem, existing map[string]*Node) error {
+	c := &Node{Type: TypeName, Name: it.name}
+	if p, ok := it.x.(*path); ok && it.name == "" { // * or a computed name
+		if src, err := m.find(p); err == nil && src != nil {
+			c.Namespace, c.Name = src.Namespace, src.Name
+		}
+	}
+	old := existing[it.name]
+	delete(existing, it.name)
+	if inner, ok := it.x.(*rowExpr); ok && old != nil {
+		return m.addColumns(old, inner.items)
+	}
+	if row == m.inv.OutputRoot {
+		c.SetDomain(c.Name)
+	}
+	if err := m.prepare(c, row, func() error { return m.fillItem(c, it.x) }); err != nil {
+		return err
+	}
+	if row.Append(c); old == nil {
+		return nil
+	}
+	return m.copyInto(old, c, true)
 }
 
 func (x *rowExpr) isList() bool { return false }
@@ -152,7 +188,7 @@ func (x *rowExpr) list(m *machine) ([]*Node, bool, error) {
 	if err := m.memory.Reserve(row.Size()); err != nil {
 		return nil, false, err
 	}
-	return []*Node{row}, true, m.fillRow(row, x.items)
+	return []*Node{row}, true, m.addColumns(row, x.items)
 }
 
 func (x *listCons) isList() bool { return true }

@@ -98,7 +98,8 @@ func readTree(t testing.TB, text string) *Node {
 
 func literalValue(t testing.TB, s string) Value {
 	t.Helper()
-	p := &parser{src: s, toks: lex(s), prog: &Program{}}
+	tokens, _ := lex(s)
+	p := &parser{src: s, toks: tokens, prog: &Program{}}
 	p.t = p.toks[0]
 	l, ok := p.expr().(*literal)
 	if !ok || len(p.prog.faults) > 0 || p.t.kind != tEOF {

@@ -51,10 +51,14 @@ func (f *Findings) Warnf(code, node, format string, args ...any) {
 	*f = append(*f, Finding{Severity: Warning, Code: code, Node: node, Text: fmt.Sprintf(format, args...)})
 }
 
-// WarnESQL adds a warning for each statement that will fail if it runs.
+// WarnESQL adds a warning for each statement that will fail if it runs, and for each piece of advice.
 func (f *Findings) WarnESQL(node string, faults esql.Faults) {
 	for _, fault := range faults {
-		f.Warnf("ESQL", node, "a message that reaches this code will fail: %v", fault)
+		if fault.Kind == esql.Advice {
+			f.Warnf("ESQL", node, "%v", fault)
+		} else {
+			f.Warnf("ESQL", node, "a message that reaches this code will fail: %v", fault)
+		}
 	}
 }
 

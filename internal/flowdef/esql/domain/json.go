@@ -151,7 +151,7 @@ func jsonContent(n *esql.Node) (v esql.Value, hasMembers bool) {
 		case isText(c):
 			text.WriteString(c.Value().Plain())
 		case !c.IsAnnotation():
-			hasMembers = true
+			hasMembers = hasMembers || !c.IsAttributeOfText()
 		case c.Name == "dt" && c.Type == esql.XMLNSCAttribute:
 			v = typedProperty(v, c.Value().Plain())
 		}

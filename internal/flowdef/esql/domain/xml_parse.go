@@ -284,7 +284,7 @@ func (p *xmlParser) addAttribute(a attribute) {
 	default:
 		namespace, local := p.resolve(a.name, "", "the attribute %.100s")
 		p.add(esql.XMLNSCAttribute, namespace, local, esql.Char(a.value))
-		if namespace == esql.SchemaInstance && local == "nil" {
+		if p.domain.compact && namespace == esql.SchemaInstance && local == "nil" {
 			p.open[len(p.open)-1].isNil = a.value == "true" || a.value == "1"
 		}
 	}
