@@ -67,7 +67,7 @@ func (p *Pattern) Expand(inv *Invocation) (string, error) {
 
 func (m *machine) tracePart(b *strings.Builder, x expr) error {
 	if field, ok := x.(*path); ok {
-		if n, err := m.find(field); err == nil && n != nil && (n.first != nil || n.isLazy()) {
+		if n, err := m.find(field); err == nil && n != nil && (n.first != nil || n.isLazy() || n.isJSONContainer()) {
 			return m.traceTree(b, n, 0)
 		}
 	}
@@ -79,6 +79,23 @@ func (m *machine) tracePart(b *strings.Builder, x expr) error {
 	return err
 }
 
+// typeMarks name the types that a name, a value and children do not show.
+var typeMarks = map[Type]string{JSONArray: "array", XMLNSCAttribute: "attribute", XMLNSCNamespaceDecl: "namespace declaration",
+	XMLNSCCDataField: "CDATA", XMLNSCCDataValue: "CDATA", XMLNSCValue: "text", XMLNSCComment: "comment",
+	XMLNSCInstruction: "processing instruction", XMLNSCXMLDeclaration: "XML declaration", XMLNSCDocumentType: "document type"}
+
+func (n *Node) typeMark() string {
+	if n.Type == JSONObject && n.isJSONContainer() {
+		return "object"
+	}
+	return typeMarks[n.Type]
+}
+
+// isJSONContainer reports whether the element is written as a JSON array or object.
+func (n *Node) isJSONContainer() bool {
+	return n.Type == JSONArray || n.Type == JSONObject && n.value.IsNull() && n.Domain() == "" && n.domainName() == "JSON"
+}
+
 // traceTree describes a body that cannot be parsed instead of failing, because Trace nodes are common on error paths.
 func (m *machine) traceTree(b *strings.Builder, n *Node, depth int) error {
 	start := b.Len()
@@ -87,7 +104,10 @@ func (m *machine) traceTree(b *strings.Builder, n *Node, depth int) error {
 		b.WriteString("{" + n.Namespace + "}:")
 	}
 	b.WriteString(n.Name)
-	if !n.value.IsNull() {
+	if mark := n.typeMark(); mark != "" {
+		b.WriteString(" (" + mark + ")")
+	}
+	if !n.value.IsNull() || n.Type == TypeNameValue && n.isNull() {
 		b.WriteString(" = " + n.value.String())
 	}
 	if n.isLazy() {
