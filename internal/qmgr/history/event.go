@@ -13,6 +13,8 @@ import (
 type Event struct {
 	Time time.Time `json:"time"` // of the call
 	Op   string    `json:"op"`
+	// Step says what has happened if Op is "aggregation", such as "started" or "timed out". MsgID then identifies the aggregation.
+	Step string `json:"step,omitempty"`
 	// Outcome is commit or backout if the call was under syncpoint. Ended is when that came.
 	Outcome         trace.Op  `json:"outcome,omitempty"`
 	Ended           time.Time `json:"ended,omitzero"`
@@ -101,13 +103,15 @@ func (e *Event) words(op Op) string {
 	if op == Put || op == Publish {
 		b.WriteString(", " + counted(e.Bytes, "byte"))
 	}
-	if e.Outcome != "" {
-		outcome := map[trace.Op]string{trace.Commit: "committed", trace.Backout: "backed out"}[e.Outcome]
-		if b.WriteString("; " + outcome); e.Ended.Sub(e.Time) >= time.Second {
-			fmt.Fprintf(&b, " after %v", e.Ended.Sub(e.Time).Round(time.Second))
-		}
+	return b.String() + e.outcomeWords()
+}
+
+func (e *Event) outcomeWords() string {
+	text := map[trace.Op]string{trace.Commit: "; committed", trace.Backout: "; backed out"}[e.Outcome]
+	if text != "" && e.Ended.Sub(e.Time) >= time.Second {
+		text += fmt.Sprintf(" after %v", e.Ended.Sub(e.Time).Round(time.Second))
 	}
-	return b.String()
+	return text
 }
 
 func counted(n uint64, noun string) string {

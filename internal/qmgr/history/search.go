@@ -87,11 +87,8 @@ func (r Reader) Events(ctx context.Context, q Query) (Answer, error) {
 	if err := s.addProbableEnds(ctx, r); err != nil {
 		return Answer{}, err
 	}
-	a := Answer{Events: make([]Event, len(s.found)), More: s.more, Unfollowed: s.unfollowed,
+	a := Answer{Events: s.events(), More: s.more, Unfollowed: s.unfollowed,
 		Coverage: coverageOf(q.Since, q.Until, chains[routine], chains[losses], chains[volatileLosses])}
-	for i := range s.found {
-		a.Events[i] = s.found[i].event()
-	}
 	if len(a.Events) == 0 {
 		a.NotFound = NotFound
 	}
