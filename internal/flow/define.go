@@ -119,7 +119,7 @@ func (ed *editor) plan() *attr.Reply {
 }
 
 func (ed *editor) runs(flow string) bool {
-	return ed.request.Runs(qmgr.Key{Class: graph.ClassFlow, Name: flow}, ed.flow(flow).active())
+	return !ed.deploying && ed.request.Runs(qmgr.Key{Class: graph.ClassFlow, Name: flow}, ed.flow(flow).active())
 }
 
 // checkUnused refuses to delete ESQL without which a running flow could not start again.

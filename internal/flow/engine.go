@@ -83,7 +83,8 @@ type Engine struct {
 	roster   roster              // of flows
 	storages map[string]*storage // by QPREFIX
 
-	owned []stalled // on a scratch copy: the live aggregations for which a fan-in was defined
+	owned     []stalled // on a scratch copy: the live aggregations for which a fan-in was defined
+	deploying bool      // on the scratch copy of a deployment, whose flows start only after its last command
 
 	traceMu invariants.Mutex
 	trace   io.WriteCloser

@@ -11,14 +11,21 @@ import (
 // Check checks ESQL files, flow files, folders, archives and MQSC scripts, and returns the number of files checked. The error
 // means that the input could not be read.
 func Check(paths ...string) (problems Problems, files int, err error) {
-	isScript := func(path string) bool { return hasType(path, ".mqsc") }
-	w, err := load(slices.DeleteFunc(slices.Clone(paths), isScript)...)
+	return CheckWith(nil, paths...)
+}
+
+// IsScript reports whether Check takes a path for an MQSC script.
+func IsScript(path string) bool { return hasType(path, ".mqsc") }
+
+// CheckWith is Check with values for the variables of the scripts.
+func CheckWith(variables map[string]string, paths ...string) (problems Problems, files int, err error) {
+	w, err := load(slices.DeleteFunc(slices.Clone(paths), IsScript)...)
 	if err != nil {
 		return nil, 0, err
 	}
 	problems, files = w.check()
-	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isScript(path) })
-	found, err := checkScripts(scripts)
+	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !IsScript(path) })
+	found, err := checkScripts(scripts, variables)
 	if err != nil {
 		return nil, 0, err
 	}

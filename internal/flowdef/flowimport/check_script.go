@@ -1,6 +1,7 @@
 package flowimport
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -20,20 +21,22 @@ import (
 // scriptChecker collects the flows and ESQL that an MQSC script defines. Other commands are checked for syntax only.
 type scriptChecker struct {
 	*workspace
-	flows    map[string]*scriptFlow
-	sources  map[string]*file
-	programs []*esql.Program // keeps their code in the compiler for the next flow
+	variables map[string]string
+	flows     map[string]*scriptFlow
+	sources   map[string]*file
+	programs  []*esql.Program // keeps their code in the compiler for the next flow
 }
 
 type scriptFlow struct {
 	graph.Graph
 	patterns  []string // of the ESQL attribute
 	positions map[string]Position
+	checked   bool // no script has changed it since
 }
 
 // checkScripts checks scripts as if they ran one after another.
-func checkScripts(paths []string) (Problems, error) {
-	s := &scriptChecker{newWorkspace(), map[string]*scriptFlow{}, map[string]*file{}, nil}
+func checkScripts(paths []string, variables map[string]string) (Problems, error) {
+	s := &scriptChecker{newWorkspace(), variables, map[string]*scriptFlow{}, map[string]*file{}, nil}
 	for _, path := range paths {
 		if err := s.readScript(path); err != nil {
 			return nil, err
@@ -48,7 +51,7 @@ func (s *scriptChecker) readScript(path string) error {
 	if err != nil {
 		return err
 	}
-	reader := mqsc.NewReader(strings.NewReader(string(data)), nil)
+	reader := mqsc.NewReader(mqsc.Substitute(bytes.NewReader(data), s.variables), nil)
 	for {
 		line, err := reader.Next()
 		if errors.Is(err, io.EOF) {
@@ -62,17 +65,19 @@ func (s *scriptChecker) readScript(path string) error {
 	}
 }
 
-// checkDefinitions ends a script. Its ESQL stays defined for the next one.
+// checkDefinitions ends a script. Its flows and ESQL stay defined for the next one.
 func (s *scriptChecker) checkDefinitions() {
 	for _, f := range s.flows {
-		s.validate(f)
+		if !f.checked {
+			s.validate(f)
+		}
+		f.checked = true
 	}
 	for _, f := range s.sources {
 		if faults, ok := errors.AsType[esql.Faults](esql.CheckSyntax(esql.Source{File: f.name, Text: []byte(f.text)})); ok {
 			s.problems.addFaults(faults, false)
 		}
 	}
-	clear(s.flows)
 }
 
 func (s *scriptChecker) command(path string, source *mqsc.Source) {
@@ -99,7 +104,7 @@ func (s *scriptChecker) command(path string, source *mqsc.Source) {
 	case c.Object == "FLOW":
 		instances, _ := strconv.Atoi(attrs["ADDINST"]) // 0 if absent
 		s.flows[c.Name] = &scriptFlow{graph.Graph{Name: c.Name, Instances: instances},
-			strings.Split(cmp.Or(attrs["ESQL"], "*"), attr.ListSep), map[string]Position{"": at}}
+			strings.Split(cmp.Or(attrs["ESQL"], "*"), attr.ListSep), map[string]Position{"": at}, false}
 	default:
 		s.definePart(at, c, attrs)
 	}
@@ -128,9 +133,13 @@ func (s *scriptChecker) defineESQL(at Position, name string, attrs properties) {
 // definePart adds a node or wire to its flow.
 func (s *scriptChecker) definePart(at Position, c *attr.Command, attrs properties) {
 	name := cmp.Or(take(attrs, "FLOW"), c.Name)
-	switch f := s.flows[name]; {
-	case f == nil:
-		s.problems.warnf(at, "not checked, because this script does not define flow %s", name)
+	f := s.flows[name]
+	if f == nil {
+		s.problems.warnf(at, "not checked, because no earlier command defines flow %s", name)
+		return
+	}
+	f.checked = false
+	switch {
 	case c.Object == "FWIRE":
 		f.Wires = append(f.Wires, graph.Wire{From: attrs["FROM"], FromTerm: cmp.Or(attrs["FTERM"], "OUT"), To: attrs["TO"], ToTerm: cmp.Or(attrs["TTERM"], "IN")})
 	default:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +21,8 @@ func FlowCommand(e *cli.Env) *cobra.Command {
 }
 
 func flowCheckCommand(e *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var files templates
+	c := &cobra.Command{
 		Use:     "check PATH...",
 		Short:   "check ESQL and flow files without a queue manager",
 		Example: cli.Examples("qmgrd flow check booking.esql"),
@@ -28,15 +30,21 @@ func flowCheckCommand(e *cli.Env) *cobra.Command {
 			"Prints each problem as file:line:column. Exit codes: 0 no errors, 10 errors, 20 the input could not be read.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, paths []string) error {
-			problems, files, err := flowimport.Check(paths...)
+			scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !flowimport.IsScript(path) })
+			if err := files.read(e, scripts); err != nil {
+				return err
+			}
+			problems, count, err := flowimport.CheckWith(files.vars.With(nil), paths...)
 			if err != nil {
 				return err
 			}
 			err = reportProblems(e.Stdout, problems)
-			fmt.Fprintf(e.Stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", files, problems.Errors(), len(problems)-problems.Errors())
+			fmt.Fprintf(e.Stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", count, problems.Errors(), len(problems)-problems.Errors())
 			return err
 		},
 	}
+	variableFlags(c, &files.vars)
+	return c
 }
 
 func flowImportCommand(e *cli.Env) *cobra.Command {

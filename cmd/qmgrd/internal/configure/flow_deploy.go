@@ -1,20 +1,22 @@
 package configure
 
 import (
-	"bytes"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/flowimport"
 )
 
 func flowDeployCommand(e *cli.Env) *cobra.Command {
 	var force bool
+	var files templates
 	c := &cobra.Command{
 		Use:     "deploy QM FILE...",
 		Short:   "replace flows and their ESQL in one step",
@@ -28,7 +30,7 @@ func flowDeployCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			scripts, err := readScripts(e, args[1:], readDeployment)
+			scripts, err := files.readDeployment(e, args[0], args[1:])
 			if err != nil {
 				return err
 			}
@@ -36,6 +38,7 @@ func flowDeployCommand(e *cli.Env) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "deploy even if aggregations are left without a fan-in or an input loses its output")
+	variableFlags(c, &files.vars)
 	return c
 }
 
@@ -58,18 +61,29 @@ func deployFlows(e *cli.Env, dir, qm string, request deploy.Request) error {
 	return nil
 }
 
-// readDeployment returns a script with its sources, or converts a toolkit project to one.
-func readDeployment(e *cli.Env, name string, room int) ([]byte, error) {
-	if strings.EqualFold(filepath.Ext(name), ".esql") {
-		return nil, fmt.Errorf("%s: deploy the script that names this file in DEFINE ESQL, or its project folder", name)
-	}
-	if !flowimport.IsProject(name) {
-		text, err := readFile(e, name, room)
-		if err != nil {
-			return nil, err
+// readDeployment returns the scripts for a queue manager or a context, with their sources. It converts each toolkit project to a script.
+func (t *templates) readDeployment(e *cli.Env, qm string, names []string) ([]diff.Script, error) {
+	for _, name := range names {
+		if strings.EqualFold(filepath.Ext(name), ".esql") {
+			return nil, fmt.Errorf("%s: name the script that has this file in DEFINE ESQL, or its project folder", name)
 		}
-		return withSources(e, bytes.NewReader(text), name, room)
 	}
+	if err := t.read(e, slices.DeleteFunc(slices.Clone(names), flowimport.IsProject)); err != nil {
+		return nil, err
+	}
+	scripts, err := t.scriptsFor(e, qm)
+	if err != nil {
+		return nil, err
+	}
+	return readScripts(e, names, func(e *cli.Env, name string, _ int) ([]byte, error) {
+		if i := slices.IndexFunc(scripts, func(s diff.Script) bool { return s.Name == name }); i >= 0 {
+			return scripts[i].Text, nil
+		}
+		return readProject(e, name)
+	})
+}
+
+func readProject(e *cli.Env, name string) ([]byte, error) {
 	result, err := flowimport.Import(name)
 	if err != nil {
 		return nil, err
