@@ -25,7 +25,7 @@ func TestFanInWaitsForItsResultQueue(t *testing.T) {
 				r.mqsc("ALTER QLOCAL(O.OUT) " + unblocked)
 				r.pass(2)
 				r.equal("replies", r.endedOnce(20), 60)
-				r.equal("findings", r.engine.Findings(r.engine.StoppedReaders), "[]")
+				r.equal("findings", r.engine.Findings(true, r.engine.StoppedReaders), "[]")
 				r.finished()
 			})
 		}

@@ -179,7 +179,7 @@ func TestAggregationsWithoutAFanInAreShown(t *testing.T) {
 			r.rejects(resolve + "ACTION(DISCARD) QNAME(HELD)")
 			r.mqsc(resolve+"ACTION(MOVE) QNAME(HELD)", "FORCED(1)", "MOVED(3)")
 			r.want("HELD", replyBody("A"), replyBody("B"), replyBody("x"))
-			r.equal("findings", r.engine.Findings(r.engine.StoppedReaders), "[]")
+			r.equal("findings", r.engine.Findings(true, r.engine.StoppedReaders), "[]")
 			r.finished()
 		})
 	}

@@ -32,6 +32,7 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 	case m.MD.CorrelID.IsZero():
 		return bip(4435, "reply %X from queue %s has no CorrelId; the back end must copy it from the request's MsgId", m.MD.MsgID[:], w.source)
 	}
+	f.store.NoteArrival(f.name, m.MD.CorrelID) // an earlier node may have set the CorrelId
 	var outcome *aggr.Outcome
 	_, deferred := f.deferred.LoadAndDelete(m.MD.CorrelID)
 	match := either(deferred, aggr.Aggregator.ReplyLater, aggr.Aggregator.Reply)
@@ -45,7 +46,7 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 	f.logDamage(outcome)
 	f.logUnknown(outcome)
 	if resultTerminals[outcome.Result] == "" { // the reply is stored
-		w.accounted = true
+		w.accounted, w.attempt.inconclusive = true, true
 		return nil
 	}
 	if outcome.Result == aggr.Completed {

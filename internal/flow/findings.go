@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,19 +15,25 @@ import (
 const (
 	slowAggregation = 5 * time.Second
 	recentTimeout   = 10 * time.Minute
+
+	unusedReplies = "replies that arrived, but that the flow failed on or dropped"
 )
 
-// Findings implements diagnosis.Flows. It names the back ends that aggregations wait for: a stopped flow, or else the folder.
-func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagnosis.Finding) {
-	fanIns := map[string]*aggr.Store{}
+// Findings implements diagnosis.Flows. It names the flows that fail, and the back ends that aggregations wait for: a stopped flow,
+// or else the folder.
+func (e *Engine) Findings(admin bool, stoppedReaders func() map[string]string) (list []diagnosis.Finding) {
+	fanIns, failing := map[string]*fanIn{}, map[*flow]diagnosis.Ref{}
 	for _, f := range e.activeFlows() {
+		if finding, found := f.failureFinding(admin); found {
+			list, failing[f] = append(list, finding), diagnosis.Ref{Kind: finding.Kind, Name: finding.Name, Problem: finding.Problem}
+		}
 		if blockage := f.blockage(); blockage != "" {
 			list = append(list, diagnosis.Finding{Severe: true, Kind: "flow", Name: f.graph.Name, Problem: diagnosis.OutputBlocked,
 				Cause: "all results and timeouts wait: " + blockage + "; wire FAILURE of its output node to let the others pass"})
 			continue // the replies that it lacks may be on its input queue
 		}
 		for _, fan := range f.fanIns {
-			fanIns[fan.name] = fan.store
+			fanIns[fan.name] = fan
 		}
 	}
 	stoppedFanIns := sync.OnceValue(e.stoppedFanIns)
@@ -37,23 +44,23 @@ func (e *Engine) Findings(stoppedReaders func() map[string]string) (list []diagn
 		}
 		list = append(list, f)
 	}
-	return append(list, e.lateFindings(fanIns, stoppedReaders)...)
+	return append(list, e.lateFindings(fanIns, failing, stoppedReaders)...)
 }
 
 // lateFindings has one finding for each folder that a stopped flow explains, and then those for all folders.
-func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func() map[string]string) []diagnosis.Finding {
+func (e *Engine) lateFindings(fanIns map[string]*fanIn, failing map[*flow]diagnosis.Ref,
+	stoppedReaders func() map[string]string) []diagnosis.Finding {
 	now, routes := e.qm.Clock().Now(), sync.OnceValue(func() *routes { return e.newRoutes(stoppedReaders()) })
 	backlogs := map[*aggr.Store]map[string]*aggr.Backlog{}
 	var effects, others []diagnosis.Finding
 	for _, name := range slices.Sorted(maps.Keys(fanIns)) {
-		store := fanIns[name]
+		fan := fanIns[name]
+		store := fan.store
 		if backlogs[store] == nil {
 			backlogs[store] = store.Backlogs(now.Add(-slowAggregation))
 		}
-		var late map[string]int64
-		if backlog := backlogs[store][name]; backlog != nil {
-			late = backlog.Late
-		}
+		backlog := cmp.Or(backlogs[store][name], &aggr.Backlog{})
+		late := backlog.Late
 		counters := store.CountersOf(name)
 		timedOut := now.Sub(counters.LastTimeout) < recentTimeout
 		if !timedOut {
@@ -71,18 +78,49 @@ func (e *Engine) lateFindings(fanIns map[string]*aggr.Store, stoppedReaders func
 			}
 		}
 		if len(late) > 0 {
-			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.AwaitingReplies,
-				CausedBy: soleCause(late, stoppedFor),
-				Cause:    fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))})
+			f := diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.AwaitingReplies, CausedBy: soleCause(late, stoppedFor),
+				Cause: fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))}
+			unread := fan.unreadMessages()
+			if unread > 0 {
+				f.Cause = fmt.Sprintf("flow %s has %d messages to read, which may include the replies; requests open for over %v, by folder: %s",
+					fan.flow.graph.Name, unread, slowAggregation, folderCounts(late))
+			}
+			if unread > 0 || !backlog.LateBeforeDeadline { // it is the fan-in that keeps them open
+				f.CausedBy = cmp.Or(f.CausedBy, failing[fan.flow])
+			}
+			others = append(others, f)
 		}
 		if timedOut {
-			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.TimedOut,
-				CausedBy: soleCause(counters.Missing, stoppedFor),
-				Cause: fmt.Sprintf("count %d, last %v ago; missing replies by folder: %s", counters.Ended[aggr.TimedOut],
-					now.Sub(counters.LastTimeout).Truncate(time.Second), folderCounts(counters.Missing))})
+			f := diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.TimedOut, Cause: describeTimeouts(counters, now),
+				CausedBy: soleCause(counters.Missing, stoppedFor)}
+			if len(counters.Missing) == 0 && len(counters.Unused) > 0 {
+				f.CausedBy = failing[fan.flow]
+			}
+			others = append(others, f)
 		}
 	}
 	return append(effects, others...)
+}
+
+func describeTimeouts(c aggr.Counters, now time.Time) string {
+	text := fmt.Sprintf("count %d, last %v ago", c.Ended[aggr.TimedOut], now.Sub(c.LastTimeout).Truncate(time.Second))
+	if len(c.Missing) > 0 {
+		text += "; missing replies by folder: " + folderCounts(c.Missing)
+	}
+	if len(c.Unused) > 0 {
+		text += "; " + unusedReplies + ", by folder: " + folderCounts(c.Unused)
+	}
+	return text
+}
+
+// unreadMessages counts the messages on the private input queues of a fan-in.
+func (f *fanIn) unreadMessages() (count int) {
+	for _, in := range f.backlog.inputs {
+		if e := f.flow.engine; !e.isShared(in.queue.name) {
+			count += e.queueDepth(in.queue.name)
+		}
+	}
+	return count
 }
 
 // soleCause returns the stopped flow that explains all the folders, if there is one. stoppedFor has the flows by folder.

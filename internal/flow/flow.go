@@ -54,6 +54,7 @@ type flow struct {
 	sharedLock *waits.Lock
 	full       congestion
 	blocked    blockedQueues
+	failures   failures
 	delays     atomic.Int64 // how often a blocked queue or a full disk has held messages up
 
 	running  context.Context // ends when the flow takes no more messages
@@ -200,7 +201,7 @@ func (f *flow) reportError(n *node, err error) {
 	f.logf(zerolog.ErrorLevel, n, "%v", err)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.lastError = fmt.Sprintf("node %s: %.900s", n.title(), err.Error())
+	f.lastError = errorText(n, err)
 	f.lastPlace = placeOf(n, err)
 }
 

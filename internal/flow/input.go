@@ -198,10 +198,21 @@ func (r *reader) awaitTurn(g *getRequest) (done func(), err error) {
 	return done, r.worker.admit(len(g.Data))
 }
 
+// noteArrival tells the fan-ins that a reply has arrived, so that its back end is not blamed if the flow fails to store it.
+func (r *reader) noteArrival(correlID mqi.ID) {
+	if !r.feedsFanIn {
+		return
+	}
+	for _, fan := range r.flow.fanIns {
+		fan.store.NoteArrival(fan.name, correlID)
+	}
+}
+
 // process runs one message and ends its unit of work.
 func (r *reader) process(g *getRequest) {
 	w := r.worker
 	r.flow.messagesIn.Add(1)
+	r.noteArrival(g.MD.CorrelID)
 	r.holdGet(g)
 	defer w.endHeldGet((*qmgr.Conn).CommitDetached)
 	err := w.begin(g.Queue, g.MD.Persistence == mqi.MQPER_PERSISTENT)

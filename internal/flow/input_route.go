@@ -40,7 +40,8 @@ func (r *reader) route(g *getRequest, consumed bool) error {
 	case backouts >= threshold:
 		err := bip(2631, "message %X has been backed out %d times and goes to the FAILURE terminal", g.MD.MsgID[:], backouts)
 		r.flow.logf(zerolog.WarnLevel, n, "%s", err)
-		return w.catch(n, "FAILURE", a, &exception{n, err})
+		w.attempt.inconclusive = true
+		return w.catch(n, "FAILURE", a, &exception{node: n, cause: err, notice: true})
 	}
 	err = w.catch(n, "CATCH", a, w.propagate(n, "OUT", a))
 	if consumed && n.wired("CATCH") {
@@ -65,7 +66,9 @@ func (r *reader) parse(g *getRequest) (assembly, error) {
 func (r *reader) giveUp(g *getRequest) error {
 	source := r.worker.source
 	destination, err := r.worker.session.sideline(source, aggr.Reply{MD: g.MD, Data: g.Data}, either(r.feedsFanIn, orLastResort, orWait))
-	if r.worker.accounted = true; err == nil {
+	r.worker.accounted, r.worker.attempt.inconclusive = true, true
+	if err == nil {
+		r.flow.failures.movedTo(destination)
 		r.flow.logf(zerolog.ErrorLevel, r.node, "BIP2649: message %X was backed out %d times and is moved from %s to %s",
 			g.MD.MsgID[:], g.MD.BackoutCount, source, destination)
 		return nil

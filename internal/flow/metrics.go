@@ -38,6 +38,10 @@ func (f *flow) samples(emit func(obs.Sample)) {
 	sample("input_messages_total", "Messages got by input nodes, including retries.", f.messagesIn.Load())
 	sample("output_messages_total", "Messages put by output nodes.", f.messagesOut.Load())
 	sample("backouts_total", "Units of work backed out.", f.backouts.Load())
+	failures := f.recentFailures()
+	sampler(emit, "qmgrd_flow_", []string{"qmgr", "flow", "place"}, manager, f.graph.Name, oneLine(failures.place))(
+		"recent_failures", "Failures since the last ten minutes without one. place has the node, ESQL line and error number of the latest.",
+		failures.count)
 	for _, n := range f.nodes {
 		sample := sampler(emit, "qmgrd_flow_node_", []string{"qmgr", "flow", "node"}, manager, f.graph.Name, n.Name)
 		sample("messages_total", "Messages processed by the node.", n.messages.Load())

@@ -59,8 +59,10 @@ func (n *node) wired(terminal string) bool { return len(n.wires[terminal]) > 0 }
 
 // exception is an error that has left the node that raised it.
 type exception struct {
-	node  *node
-	cause error
+	node   *node
+	cause  error
+	caught *exception // the one on whose error path it was raised
+	notice bool       // it only tells the FAILURE path of earlier failures
 }
 
 func (e *exception) Error() string { return "node " + e.node.Name + ": " + e.cause.Error() }
@@ -170,7 +172,7 @@ func (w *worker) raise(n *node, cause error) error {
 		n.exceptions.Add(1)
 		w.flow.reportError(n, cause)
 	}
-	return &exception{n, cause}
+	return &exception{node: n, cause: cause}
 }
 
 // catch sends a message and its error, if there is one, to a terminal. It returns the error if that is not possible.
@@ -184,7 +186,16 @@ func (w *worker) catch(n *node, terminal string, a assembly, err error) error {
 	if now := w.flow.clock.Now(); !w.extended && !now.Before(w.deadline) {
 		w.deadline, w.extended = now.Add(w.flow.maxTime), true
 	}
-	return w.propagate(n, terminal, a.withException(err))
+	if n == w.owner {
+		w.attempt.fail(err)
+	}
+	failed := w.propagate(n, terminal, a.withException(err))
+	if later, ok := errors.AsType[*exception](failed); ok {
+		if earlier, ok := errors.AsType[*exception](err); ok && !earlier.notice {
+			later.caught = earlier
+		}
+	}
+	return failed
 }
 
 // aborted returns an error that no node may catch: STOP FLOW, a deadlock, an outage of the group, or half-written aggregation state.

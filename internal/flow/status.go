@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
@@ -32,7 +30,7 @@ func (e *Engine) displayFlowStatus(r *executor.Request) *attr.Reply {
 		for _, values := range statusRows[view](f) {
 			values["FLOW"], values["TYPE"] = d.Name, view
 			if view == "FLOW" {
-				values["LASTERR"] = f.errorFor(r.Identity())
+				values["LASTERR"] = f.errorFor(r.Identity().Admin)
 			}
 			f.describe(values, c)
 			rows = append(rows, values)
@@ -97,14 +95,13 @@ func (f *flow) summaryRows() []row {
 }
 
 // errorFor is LASTERR. Its text can quote any message that the flow has read, so only administrators see all of it.
-func (f *flow) errorFor(id auth.Identity) string {
+func (f *flow) errorFor(admin bool) string {
 	if blockage := f.blockage(); blockage != "" {
 		return fmt.Sprintf("results and timeouts wait: %.900s", blockage)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	text := either(id.Admin, f.lastError, cmp.Or(f.lastPlace, f.lastError))
-	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+	return oneLine(either(admin, f.lastError, cmp.Or(f.lastPlace, f.lastError)))
 }
 
 func (f *flow) currentWarnings() []string {

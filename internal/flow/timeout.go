@@ -2,6 +2,7 @@ package flow
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -120,11 +121,22 @@ func (f *fanIn) logOutcome(o *aggr.Outcome) {
 	switch {
 	case o.Result != aggr.TimedOut:
 	case f.node.wired("TIMEOUT"):
-		f.flow.logf(zerolog.InfoLevel, f.node, "aggregation %X timed out; missing replies: %q", o.ID[:], folderList(o.Missing))
+		f.flow.logf(zerolog.InfoLevel, f.node, "aggregation %X timed out; %s", o.ID[:], describeLack(o))
 	default:
-		f.flow.logf(zerolog.WarnLevel, f.node, "aggregation %X timed out, and the TIMEOUT terminal is not wired; missing replies: %q",
-			o.ID[:], folderList(o.Missing))
+		f.flow.logf(zerolog.WarnLevel, f.node, "aggregation %X timed out, and the TIMEOUT terminal is not wired; %s", o.ID[:], describeLack(o))
 	}
+}
+
+// describeLack names the folders that a timeout lacks.
+func describeLack(o *aggr.Outcome) string {
+	var parts []string
+	if len(o.Missing) > 0 || len(o.Unused) == 0 {
+		parts = append(parts, fmt.Sprintf("missing replies: %q", folderList(o.Missing)))
+	}
+	if len(o.Unused) > 0 {
+		parts = append(parts, fmt.Sprintf("%s: %q", unusedReplies, folderList(o.Unused)))
+	}
+	return strings.Join(parts, "; ")
 }
 
 func (f *fanIn) timeoutQueue() string { return aggr.QueueName(f.prefix, aggr.TimeoutQueue) }
@@ -141,7 +153,8 @@ func (f *fanIn) isPoison(o *aggr.Outcome) bool {
 // If it cannot, it backs out and returns nil.
 func (f *fanIn) sideline(w *worker, consume event) *aggr.Outcome {
 	w.session.tx.OnReply = func(r *aggr.Reply) error {
-		_, err := w.session.sideline(f.timeoutQueue(), f.withSource(*r), orWait)
+		queue, err := w.session.sideline(f.timeoutQueue(), f.withSource(*r), orWait)
+		f.flow.failures.movedTo(queue)
 		r.Data = nil
 		return err
 	}

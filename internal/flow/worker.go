@@ -45,6 +45,7 @@ type worker struct {
 	resolving  bool               // it runs RESOLVE AGGR, which reports a blocked queue instead of waiting
 	onDeferral func()             // arranges another try of the current result; nil if deferResult cannot be used
 	heldGet    *qmgr.Detached     // see holdGet
+	attempt    attempt
 
 	invocation
 }
@@ -105,6 +106,7 @@ func (w *worker) setBusy() { w.busySince.Store(new(w.flow.clock.Now())) }
 
 // finish releases what the worker held for a message.
 func (w *worker) finish() {
+	w.endAttempt()
 	w.releaseMemory()
 	w.invocation, w.lockErr, w.thread.Cost = invocation{}, nil, 0
 	w.busySince.Store(nil)
@@ -139,13 +141,18 @@ func (w *worker) commit() error {
 	if w.gaveWayTo != nil && w.putAgain {
 		w.flow.accepted(*w.gaveWayTo)
 	}
-	w.gaveWayTo = nil
+	w.gaveWayTo, w.attempt.uncaught = nil, false
 	return nil
 }
 
 // backout undoes a failed invocation. It reports whether the failure counts against the message.
 func (w *worker) backout(cause error) (counted bool) {
 	counted = w.flow.abort.Err() == nil && w.lockErr == nil && w.outage == nil && !storageUnavailable(w.session.tx.Err())
+	w.attempt.inconclusive = true
+	if counted && cause != errStuck {
+		w.attempt.fail(cause)
+		w.attempt.uncaught = true
+	}
 	w.session.backout(counted)
 	w.releaseGot()
 	w.sendReplies(false)

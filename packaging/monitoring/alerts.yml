@@ -239,3 +239,9 @@ groups:
         annotations:
           summary: "Flow {{ $labels.flow }} on {{ $labels.qmgr }} keeps backing out messages"
           remedy: qmgrd help FlowBackingOut
+      - alert: FlowFailing
+        expr: qmgrd_flow_recent_failures >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Flow {{ $labels.flow }} on {{ $labels.qmgr }} keeps failing: {{ $labels.place }}"
+          remedy: qmgrd help FlowFailing

@@ -53,6 +53,7 @@ tests:
       - {series: 'qmgrd_recovery_remote_live{group="a"}', values: 0+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 1+0x10}
       - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 3+0x10}
+      - {series: 'qmgrd_flow_recent_failures{flow="F"}', values: 4+0x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -166,6 +167,7 @@ tests:
       - {series: 'qmgrd_recovery_remote_live{group="b"}', values: 1+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 0+0x10}
       - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 0+5x10}
+      - {series: 'qmgrd_flow_recent_failures{flow="F"}', values: 0+5x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -202,3 +204,4 @@ tests:
           - {labels: '{alertname="NotReadyToTakeOver"}', value: 4}
           - {labels: '{alertname="FlowStopped"}', value: 1}
           - {labels: '{alertname="FlowBackingOut"}', value: 1}
+          - {labels: '{alertname="FlowFailing"}', value: 1}

@@ -101,13 +101,20 @@ func refusal(rc mqi.RC) string { return fmt.Sprint(refusedWith, int32(rc)) }
 // attribute sets the causes that only the whole list shows, and adds a finding for each stopped flow that is a cause.
 func (c *causes) attribute(all []Finding) (list []Finding) {
 	known, ofQueue := map[Ref]bool{}, map[string]Ref{}
+	failedOn := map[string]Ref{} // by queue: the flow whose failed messages it holds
 	for _, f := range all {
 		known[f.ref()] = true
+		for _, queue := range f.Queues {
+			failedOn[queue] = cmp.Or(failedOn[queue], f.ref())
+		}
 		if f.Kind == "queue" && !f.IsPast() {
 			ofQueue[f.Name] = cmp.Or(ofQueue[f.Name], f.ref())
 		}
 	}
 	for _, f := range all {
+		if f.Kind == "queue" && (f.Problem == poisonMessage || f.Problem == noConsumer) {
+			f.CausedBy = cmp.Or(f.CausedBy, failedOn[f.Name])
+		}
 		if cause := c.likelyCause(f, known, ofQueue); known[cause] {
 			f.CausedBy = cause
 		}

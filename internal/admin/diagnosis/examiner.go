@@ -54,7 +54,7 @@ type PubSub interface {
 // Flows runs the message flows.
 type Flows interface {
 	// Findings is given StoppedReaders, so that those are found only once.
-	Findings(stoppedReaders func() map[string]string) []Finding
+	Findings(admin bool, stoppedReaders func() map[string]string) []Finding
 	FailedFlows() []string
 	// StoppedReaders returns, by local queue, a stopped flow that would read it.
 	StoppedReaders() map[string]string
@@ -81,7 +81,7 @@ func (e *Examiner) ofFeatures(admin bool, stoppedReaders func() map[string]strin
 		}
 	}
 	if e.Flows != nil {
-		list = append(list, e.Flows.Findings(stoppedReaders)...)
+		list = append(list, e.Flows.Findings(admin, stoppedReaders)...)
 	}
 	return list
 }

@@ -57,6 +57,7 @@ const (
 
 	flowStopped     = "Flow stopped"
 	failedToStart   = "Failed to start"
+	FlowErrors      = "Flow errors"
 	OutputBlocked   = "Output blocked"
 	NoFanIn         = "No fan-in"
 	MissingReplies  = "Missing replies"
@@ -140,6 +141,7 @@ var problems = []remedy{
 	{"publications-were-missed-or-doubled", names{MissedPublications, Doubled, UnconfirmedSwitch}, nil},
 
 	{"a-flow-does-not-run", names{flowStopped, failedToStart, OutputBlocked}, names{"FlowStopped"}},
+	{"a-flow-keeps-failing", names{FlowErrors}, names{"FlowFailing"}},
 	{"an-aggregation-waits", names{NoFanIn, MissingReplies, AwaitingReplies, TimedOut}, nil},
 
 	{"the-queue-manager-is-down", nil, names{"QueueManagerDown", "QueueManagerGone"}},

@@ -133,6 +133,8 @@ func (x *Exporter) Ended(o *aggr.Outcome) {
 		case !l.replied.IsZero():
 		case slices.Contains(o.Missing, l.Folder):
 			child.end, child.failure = now, s.failure
+		case slices.Contains(o.Unused, l.Folder): // the reply came, but the flow failed on it
+			child.end, child.failure = now, failures[aggr.Poisoned]
 		default: // the reply came before Opened, or to another member of the group
 			child.end = child.start
 			child.add(attribute.Bool("qmgrd.aggregation.time_unknown", true))
@@ -140,7 +142,7 @@ func (x *Exporter) Ended(o *aggr.Outcome) {
 		s.children = append(s.children, child)
 	}
 	x.submit(s)
-	if len(o.Missing) == 0 {
+	if len(o.Missing)+len(o.Unused) == 0 {
 		t.forget(a)
 	} else {
 		t.overdue.PushBack(a)

@@ -33,6 +33,7 @@ type Outcome struct {
 	Caller    mqi.ID   // as in Control
 	Replies   []Reply  // in arrival order
 	Missing   []string // the folders of the requests that had no reply
+	Unused    []string // the folders of the requests whose replies arrived, but were not stored
 	NoControl bool     // the reply matches a request whose control record is missing
 	Damaged   bool     // a stored reply or the control record could not be read
 	Backouts  int      // of the timer record
@@ -224,6 +225,8 @@ func (a Aggregator) adoptUnknown(o *Outcome, request *taken) {
 		reply := a.replyOf(stored)
 		reply.Folder = request.folder
 		o.Replies = append(o.Replies, reply)
+	} else if a.store.hasArrived(request.md.MsgID, request.md.CorrelID) {
+		o.Unused = append(o.Unused, request.folder)
 	} else {
 		o.Missing = append(o.Missing, request.folder)
 	}

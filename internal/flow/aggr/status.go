@@ -17,7 +17,9 @@ type Counters struct {
 	// Ended counts committed outcomes since the store was loaded.
 	Ended [resultCount]int64
 	// Missing counts the replies that timed-out aggregations lacked, for up to maxFolders folders.
-	Missing     map[string]int64
+	Missing map[string]int64
+	// Unused counts, in the same way, the replies that had arrived but were not stored.
+	Unused      map[string]int64
 	LastTimeout time.Time
 }
 
@@ -29,12 +31,18 @@ func (c *Counters) count(o *Outcome, now func() time.Time) {
 	if o.Result != TimedOut {
 		return
 	}
-	if c.LastTimeout = now(); c.Missing == nil {
-		c.Missing = map[string]int64{}
+	c.LastTimeout = now()
+	if c.Missing == nil {
+		c.Missing, c.Unused = map[string]int64{}, map[string]int64{}
 	}
-	for _, folder := range o.Missing {
-		if c.Missing[folder] > 0 || len(c.Missing) < maxFolders {
-			c.Missing[folder]++
+	countFolders(c.Missing, o.Missing)
+	countFolders(c.Unused, o.Unused)
+}
+
+func countFolders(counts map[string]int64, folders []string) {
+	for _, folder := range folders {
+		if counts[folder] > 0 || len(counts) < maxFolders {
+			counts[folder]++
 		}
 	}
 }
@@ -44,6 +52,8 @@ type Backlog struct {
 	Pending, Stalled int64            // replies, and aggregations
 	Oldest           int64            // in Unix milliseconds
 	Late             map[string]int64 // the pending requests of late aggregations, by folder
+	// LateBeforeDeadline says that not all of those aggregations should have timed out.
+	LateBeforeDeadline bool
 }
 
 // Backlogs returns those of all names that have open aggregations. One is late if it was created before a time, which may be zero.
@@ -58,7 +68,7 @@ func (s *Store) Backlogs(lateBefore time.Time) map[string]*Backlog {
 			b = &Backlog{Oldest: now, Late: map[string]int64{}}
 			backlogs[a.group.Name] = b
 		}
-		b.Pending += int64(max(0, status.Expect-status.Received-status.Lost))
+		b.Pending += int64(max(0, status.Expect-status.Received-status.Lost-a.arrived))
 		if a.created != 0 {
 			b.Oldest = min(b.Oldest, a.created)
 		}
@@ -71,6 +81,7 @@ func (s *Store) Backlogs(lateBefore time.Time) map[string]*Backlog {
 		s.eachRequestLocked(func(r request) {
 			if b := backlogs[r.of.group.Name]; b != nil && r.of.created < before {
 				b.Late[r.folder.Value()]++
+				b.LateBeforeDeadline = b.LateBeforeDeadline || r.of.deadline == 0 || r.of.deadline > now
 			}
 		})
 	}
@@ -92,9 +103,12 @@ func (s *Store) AwaitedBy(name string) map[mqi.ID][]string {
 	return folders
 }
 
+// eachRequestLocked visits the requests whose replies have not arrived.
 func (s *Store) eachRequestLocked(visit func(request)) {
 	for id, first := range s.requests {
-		visit(first)
+		if !first.arrived {
+			visit(first)
+		}
 		for _, later := range s.duplicates[id] {
 			visit(later)
 		}
@@ -112,7 +126,7 @@ func (s *Store) CountersOf(name string) Counters {
 }
 
 func (c Counters) clone() Counters {
-	c.Missing = maps.Clone(c.Missing)
+	c.Missing, c.Unused = maps.Clone(c.Missing), maps.Clone(c.Unused)
 	return c
 }
 

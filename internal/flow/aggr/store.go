@@ -38,14 +38,16 @@ type aggregation struct {
 	group                     *group
 	created, deadline         int64 // Unix milliseconds
 	expect, pending, received int32
+	arrived                   int32 // the pending requests whose replies have arrived
 	control                   bool
 	opened                    bool // it has or once had a control record, and so accepts replies
 }
 
-// request is a request that has no reply yet.
+// request is a request that has no stored reply yet.
 type request struct {
-	of     *aggregation
-	folder unique.Handle[string]
+	of      *aggregation
+	folder  unique.Handle[string]
+	arrived bool // see NoteArrival
 }
 
 // NewStore returns an empty index for the queues of a QPREFIX.
@@ -158,7 +160,7 @@ func (s *Store) aggregation(id mqi.ID, r *record) *aggregation {
 
 func (s *Store) addRequest(replyID mqi.ID, a *aggregation, folder string) {
 	a.pending++
-	r := request{a, unique.Make(folder)}
+	r := request{of: a, folder: unique.Make(folder)}
 	if s.requests[replyID].of == nil {
 		s.requests[replyID] = r
 	} else {
@@ -168,6 +170,9 @@ func (s *Store) addRequest(replyID mqi.ID, a *aggregation, folder string) {
 
 func (s *Store) removeRequest(replyID mqi.ID, a *aggregation) {
 	a.pending--
+	if first := s.requests[replyID]; first.of == a && first.arrived {
+		a.arrived--
+	}
 	later := s.duplicates[replyID]
 	switch {
 	case s.requests[replyID].of != a:
@@ -199,6 +204,25 @@ func (s *Store) requester(name string, replyID mqi.ID) (mqi.ID, bool) {
 		}
 	}
 	return mqi.ID{}, false
+}
+
+// NoteArrival records that a flow has got the reply to a request. If the flow fails on that reply or drops it, the request stays
+// pending, but no status calls its reply late or missing. The note is not stored.
+func (s *Store) NoteArrival(name string, replyID mqi.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.requests[replyID]; r.of != nil && r.of.group.Name == name && !r.arrived {
+		r.arrived = true
+		r.of.arrived++
+		s.requests[replyID] = r
+	}
+}
+
+func (s *Store) hasArrived(id, replyID mqi.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.requests[replyID]
+	return r.arrived && r.of.id == id
 }
 
 // snapshot returns the committed state of an aggregation, or the zero value.
