@@ -46,6 +46,7 @@ type RunOptions struct {
 	PlainIDs    bool   // message ids without their severity letter: AMQ8006
 	Notes       bool   // write the Note of each reply
 	StopOnError bool   // run no command after one that fails or has a syntax error
+	Serial      bool   // submit no command before the reply to the one before
 	Each        Watcher
 	Names       NameQuery // with a Key, each reply is written as a NameList
 	// InGroup reports whether the commands go to a member of a queue-sharing group; see SyntaxError.InGroup. Nil means no.
@@ -196,7 +197,7 @@ func (r *runner) command(s *Source) error {
 	if r.o.Verify {
 		return r.verified(s, cmd)
 	}
-	if !pipelined(cmd) || r.o.StopOnError {
+	if !pipelined(cmd) || r.o.StopOnError || r.o.Serial {
 		if err := r.drain(0); err != nil {
 			return err
 		}

@@ -5,10 +5,8 @@
 package trial
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -77,7 +75,7 @@ func (s Start) try(ctx context.Context, in input) (fault, err error) {
 	started := map[object]bool{}
 	for i, script := range s.Scripts {
 		r := &scriptRun{start: s, script: script, scratch: scratch, started: started, existed: m.Defined}
-		_, err := mqsc.Run(ctx, bytes.NewReader(in.scripts[i]), io.Discard, r, mqsc.RunOptions{QMgr: s.QueueManager, Each: r})
+		err := executor.ScriptTrial{Try: r.try, Each: r.judge}.Run(ctx, in.scripts[i])
 		if r.fault != nil {
 			return r.fault, nil
 		}
@@ -101,25 +99,19 @@ func definitionsAtStart(m *qmgr.Manager) (map[qmgr.Key]*objdef.Def, error) {
 	return definitions, err
 }
 
-// scriptRun is the mqsc.Executor and mqsc.Watcher of one script.
+// scriptRun is the trial of one script.
 type scriptRun struct {
 	start   Start
 	script  Script
 	scratch *executor.Scratch
 	started map[object]bool                 // by this script or an earlier one
 	existed func(objdef.Class, string) bool // before the scripts
-	doubts  []string                        // about the reply that was read last
 	fault   error
 }
 
 type object struct{ kind, name string }
 
-type tried struct {
-	run     *scriptRun
-	outcome executor.Outcome
-}
-
-func (r *scriptRun) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+func (r *scriptRun) try(ctx context.Context, c *attr.Command) executor.Outcome {
 	outcome, target := r.scratch.Try(ctx, c, auth.System(r.start.QueueManager)), object{c.Object, c.Name}
 	if r.started[target] { // the copy takes it for running
 		outcome.Doubts = append(outcome.Doubts, "the object that an earlier command starts may have ended again")
@@ -127,20 +119,12 @@ func (r *scriptRun) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
 	if c.Verb == "START" {
 		r.started[target] = true
 	}
-	return tried{r, outcome}
+	return outcome
 }
 
-// Wait ends the script of a cancelled trial by returning no reply.
-func (t tried) Wait(ctx context.Context) *attr.Reply {
-	if ctx.Err() != nil {
-		return nil
-	}
-	t.run.doubts = t.outcome.Doubts
-	return t.outcome.Reply
-}
-
-// Command ends the trial at the first failure. Later commands may depend on that one, so it does so even if the failure is in doubt.
-func (r *scriptRun) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
+// judge ends the trial at the first failure. Later commands may depend on that one, so it does so even if the failure is in doubt.
+func (r *scriptRun) judge(t executor.Tried) error {
+	src, reply, syntax := t.Source, t.Reply, t.Syntax
 	line, _ := src.Place(0)
 	switch {
 	case src.CheckForm() != nil && !r.script.Strict:
@@ -152,8 +136,8 @@ func (r *scriptRun) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Sy
 		return fmt.Errorf("%s:%d has a syntax error", r.script.Name, line)
 	case !r.start.Fails(src, reply):
 		return nil
-	case len(r.doubts) > 0:
-		return fmt.Errorf("%s:%d may fail: %s", r.script.Name, line, r.doubts[0])
+	case len(t.Doubts) > 0:
+		return fmt.Errorf("%s:%d may fail: %s", r.script.Name, line, t.Doubts[0])
 	case !r.script.Strict && !r.start.LacksRestriction(src, reply, r.start.QueueManager, r.existed):
 		return nil
 	}
