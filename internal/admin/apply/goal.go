@@ -37,6 +37,7 @@ type change struct {
 	objectKey
 	live, target *objdef.Def
 	passwords    map[string]string // see statement.Goal
+	forced       []string          // see statement.Goal
 	place        diff.Place
 	moves        bool // a subscription to another topic string, which needs a DELETE and a DEFINE
 	required     bool // it is made even if it gives access to a kept object
@@ -65,7 +66,7 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 	if err := checkNotEmpty(request, comparison); err != nil {
 		return nil, err
 	}
-	t := targets{prune: request.Prune, admin: id.Admin, wholeFlows: map[string]bool{}}
+	t := targets{prune: request.Prune, admin: id.Admin, wholeFlows: map[string]bool{}, named: map[qmgr.Key]bool{}}
 	if request.Prune && !id.Admin {
 		return nil, errors.New("only an administrator may use --prune, because it reads the start-up scripts; diff --drift lists the differences")
 	}
@@ -77,6 +78,11 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 	for _, o := range comparison.Objects {
 		if o.Key.Class == graph.ClassFlow && o.Whole {
 			t.wholeFlows[o.Key.Name] = true
+		}
+	}
+	if request.Prune {
+		if err := s.spareNamedObjects(id, comparison, &t, report); err != nil {
+			return nil, err
 		}
 	}
 	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, operations: comparison.Operations, setsConnAuth: request.Prune}
@@ -187,13 +193,14 @@ func (s *Service) startUpMentions(ctx context.Context, id auth.Identity) (map[ob
 type targets struct {
 	prune, admin bool
 	startUp      map[objectKey]diff.Mention
-	wholeFlows   map[string]bool // their nodes and wires are exactly those of the scripts
+	wholeFlows   map[string]bool   // their nodes and wires are exactly those of the scripts
+	named        map[qmgr.Key]bool // by an object that a prune spares
 }
 
 func (t *targets) of(o *diff.Object) *objdef.Def {
 	startUp := t.startUp[objectKey{o.Key, o.Group}]
 	whole := o.Whole || isOfFlow(o.Key.Class) && t.wholeFlows[flowOf(o.Key)]
-	prunes := t.prune && !startUp.Whole && !o.Spared
+	prunes := t.prune && !startUp.Whole && !o.Spared && !t.named[o.Key]
 	if o.Live == nil || o.Expected == nil || o.Live.Kind != o.Expected.Kind {
 		if whole || o.Mentioned() || prunes && !startUp.Mentioned() {
 			return o.Expected
@@ -220,7 +227,7 @@ func changeTo(o *diff.Object, target *objdef.Def) *change {
 	if target == nil {
 		return c
 	}
-	c.moves = diff.MovesSubscription(o.Live, target)
+	c.moves, c.forced = diff.MovesSubscription(o.Live, target), o.Forced()
 	for i := range target.Schema.Attrs {
 		if a := &target.Schema.Attrs[i]; a.Hidden {
 			if password, named := o.Named(a.Name); named {

@@ -31,7 +31,7 @@ type history struct {
 	deleted       bool            // the original object, at some point
 	messages      int
 	namedUser     bool // a command gave SUBUSER
-	Mention            // only for Compare
+	Mention            // only on a new queue manager
 
 	definedAt Place           // the last command other than ALTER
 	alters    []placedCommand // since then
@@ -62,7 +62,7 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 	} else {
 		h.definedAt, h.alters = place, nil
 	}
-	if t.comparison != nil && !t.builtIn {
+	if t.declarations != nil && !t.builtIn {
 		h.Mention.add(c, change)
 	}
 	h.after = change.New
@@ -121,7 +121,7 @@ func (t *trial) describe(h *history) []Change {
 		c := newChange(Alter, h.after)
 		for _, a := range t.differences(h.before, h.after) {
 			if a.Reset = h.reset[a.Name]; a.Name != "DEFORDER" || t.wiresReordered(h.after) {
-				c.Attributes = append(c.Attributes, a)
+				c.Attributes = append(c.Attributes, withSourceDiff(a, h.before, h.after))
 			}
 		}
 		if MovesSubscription(h.before, h.after) && h.before.Get("TOPICOBJ") == h.after.Get("TOPICOBJ") &&

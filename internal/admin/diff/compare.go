@@ -2,7 +2,6 @@ package diff
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -10,9 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/export"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
-	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -25,9 +22,7 @@ type Comparison struct {
 	Definitions        map[string]int // by file: how many of its commands define, alter or delete
 	Attempted          []qmgr.Key     // the objects and authority records of each DEFINE or SET that fails
 
-	trial    *trial
-	live     map[objectKey]*objdef.Def
-	liveCopy *executor.Scratch // opened when a command first needs it
+	trial *trial
 }
 
 // Object is an object or record that the queue manager has, or that a new one has after the scripts.
@@ -72,18 +67,27 @@ func (m *Mention) Named(keyword string) (string, bool) {
 	return "", false
 }
 
-// Compare runs scripts on a new queue manager, as Drift does. In addition they may alter or delete what only the live one has,
-// and delete what neither has. The caller has the turn.
+// Forced returns the attributes that the scripts alter with FORCE.
+func (m *Mention) Forced() (keywords []string) {
+	for _, c := range m.commands {
+		if c.Verb != "ALTER" || !c.Has("FORCE") {
+			continue
+		}
+		for _, p := range c.Params {
+			keywords = append(keywords, p.Key)
+		}
+	}
+	return keywords
+}
+
+// Compare runs scripts on a new queue manager, as Drift does. The caller has the turn.
 func (s *Service) Compare(ctx context.Context, id auth.Identity, scripts []Script) (*Comparison, error) {
 	c := &Comparison{Definitions: map[string]int{}}
 	t, err := s.runOnNew(ctx, id, scripts, c)
-	if c.liveCopy != nil {
-		err = errors.Join(err, c.liveCopy.Close())
-	}
 	if err != nil {
 		return nil, err
 	}
-	c.Failures, c.Warnings, c.live, c.liveCopy = append(t.report.Failures, c.Failures...), t.report.Warnings, nil, nil
+	c.Failures, c.Warnings = append(t.report.Failures, c.Failures...), t.report.Warnings
 	c.Objects = make([]Object, len(t.order))
 	for i, h := range t.order {
 		c.Objects[i] = Object{h.key.Key, h.key.group, h.before, h.after, h.place, h.spared, h.Mention}
@@ -115,61 +119,18 @@ func (c *Comparison) Describe(o *Object, before, after *objdef.Def) []Change {
 	return changes
 }
 
-func findsNothing(reply *attr.Reply) bool {
-	return reply.Failed() && slices.Contains([]int32{mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRCCF_CHANNEL_NOT_FOUND,
-		mqi.MQRCCF_CHLAUTH_NOT_FOUND, mqi.MQRCCF_PROFILE_NAME_ERROR, mqi.MQRC_NO_SUBSCRIPTION}, reply.RC)
-}
-
-// retryOnLive tries a command on the live definitions if it has found no object among the new ones.
-func (c *Comparison) retryOnLive(ctx context.Context, cmd *attr.Command, first executor.Outcome) executor.Outcome {
-	action := command.ParamOf(cmd, "ACTION")
-	removes := cmd.Verb == "DELETE" || cmd.Verb == "SET" && strings.HasPrefix(action, "REMOVE")
-	missed := findsNothing(first.Reply) || removes && !first.Reply.Failed() && (len(first.Changes) == 0 || action == "REMOVEALL")
-	if !missed || !removes && (cmd.Verb == "DEFINE" || cmd.Verb == "SET") {
-		return first
-	}
-	t := c.trial
-	if c.liveCopy == nil {
-		definitions := map[qmgr.Key]*objdef.Def{}
-		for k, d := range c.live {
-			if !k.group {
-				definitions[k.Key] = d
-			}
-		}
-		opened, err := executor.OpenFreshScratch(t.service.manager, t.service.commands(), definitions)
-		if err != nil {
-			return executor.Outcome{Reply: command.Interrupted(err)}
-		}
-		c.liveCopy, opened.Redacted = opened, t.redacted
-		for k, d := range c.live {
-			if k.group {
-				opened.SetGroupDefinition(k.Key, d)
-			}
-		}
-	}
-	second := c.liveCopy.Try(ctx, cmd, t.id)
-	if findsNothing(second.Reply) && (removes || cmd.Verb == "STOP") {
-		second.Reply = command.Done("")
-	}
-	second.Changes = append(slices.DeleteFunc(second.Changes, func(change executor.Transition) bool {
-		h := t.objects[objectKey{change.Key, change.Group}]
-		return h != nil && h.Whole
-	}), first.Changes...)
-	return second
-}
-
 // note files a command that has been tried.
-func (c *Comparison) note(p *pending, n Note) {
+func (c *Comparison) note(p executor.Tried, n Note) {
 	switch {
 	case p.Action:
-		c.Operations = append(c.Operations, Operation{n, p.command})
+		c.Operations = append(c.Operations, Operation{n, p.Command})
 		return
-	case !objdef.Blank(p.command.Peek("CMDSCOPE")):
+	case !objdef.Blank(p.Command.Peek("CMDSCOPE")):
 		n.Messages = []string{"CMDSCOPE cannot be applied; apply the files to each member, or use QSGDISP(GROUP)"}
 		c.Failures = append(c.Failures, n)
 	case p.Reply.Failed():
-		c.Attempted = append(c.Attempted, c.keysDefinedBy(p.command)...)
-	case slices.ContainsFunc(p.Changes, p.changesDynamicObject):
+		c.Attempted = append(c.Attempted, c.keysDefinedBy(p.Command)...)
+	case slices.ContainsFunc(p.Changes, func(change executor.Transition) bool { return changesDynamicObject(p.Command, change) }):
 		n.Messages = []string{"an application has created this object, so apply does not manage it; use runmqsc for this command"}
 		c.Failures = append(c.Failures, n)
 	}
@@ -177,8 +138,8 @@ func (c *Comparison) note(p *pending, n Note) {
 }
 
 // changesDynamicObject reports whether the command's own object is one that comparisons leave out.
-func (p *pending) changesDynamicObject(change executor.Transition) bool {
-	return change.Old != nil && change.Key.Class == objdef.ClassOf(p.command.Kind) && !export.Includes(change.Old)
+func changesDynamicObject(c *attr.Command, change executor.Transition) bool {
+	return change.Old != nil && change.Key.Class == objdef.ClassOf(c.Kind) && !export.Includes(change.Old)
 }
 
 // keysDefinedBy returns the keys that a DEFINE or a SET AUTHREC names.

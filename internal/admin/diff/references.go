@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -11,16 +12,57 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
-// references are the attributes that name another object.
-var references = []struct {
+// nameAttribute is an attribute that names objects of a class.
+type nameAttribute struct {
 	keyword string
 	class   objdef.Class
-}{
+}
+
+// references are the attributes that name another object, and that get a warning if it is missing.
+var references = []nameAttribute{
 	{"TARGET", objdef.ClassQueue}, {"XMITQ", objdef.ClassQueue}, {"DEFXMITQ", objdef.ClassQueue}, {"DEADQ", objdef.ClassQueue},
 	{"BOQNAME", objdef.ClassQueue}, {"INITQ", objdef.ClassQueue}, {"STREAMQ", objdef.ClassQueue}, {"MDURMDL", objdef.ClassQueue},
 	{"MNDURMDL", objdef.ClassQueue}, {"DEST", objdef.ClassQueue}, {"PROCESS", objdef.ClassProcess}, {"CONNAUTH", objdef.ClassAuthinfo},
 	{"CLUSNL", objdef.ClassNamelist}, {"REPOSNL", objdef.ClassNamelist}, {"SSLCRLNL", objdef.ClassNamelist},
 	{"QNAME", objdef.ClassQueue},
+}
+
+// otherReferences get no such warning, because a command checks them or because the name need not be that of an object.
+// A queue manager's name stands for its transmission queue or alias.
+var otherReferences = []nameAttribute{
+	{"TOPICOBJ", objdef.ClassTopic}, {"TPROOT", objdef.ClassTopic}, {"COMMINFO", objdef.ClassComminfo}, {"CFSTRUCT", objdef.ClassCFStruct},
+	{"TMPMODEL", objdef.ClassQueue}, {"RNAME", objdef.ClassQueue}, {"REPLYQ", objdef.ClassQueue}, {"RQMNAME", objdef.ClassQueue},
+	{"DESTQMGR", objdef.ClassQueue}, {"QMNAME", objdef.ClassQueue}, {"REPLYQM", objdef.ClassQueue}, {"PARENT", objdef.ClassQueue},
+	{"NAMES", objdef.ClassQueue}, {"NAMES", objdef.ClassAuthinfo}, {"ESQL", graph.ClassESQL}, {"AGGRNAME", graph.ClassPolicy},
+}
+
+// managerOf has, for an attribute that may name a remote queue, the attribute with its queue manager.
+var managerOf = map[string]string{"DEST": "DESTQMGR", "QNAME": "QMNAME", "RNAME": "RQMNAME", "REPLYQ": "REPLYQM"}
+
+// target returns the object that a name in the attribute stands for. It reports false if that is on another queue manager, or blank.
+func (a nameAttribute) target(d *objdef.Def, name, queueManager string) (qmgr.Key, bool) {
+	k := qmgr.Key{Class: a.class, Name: strings.TrimSpace(name)}
+	if a.keyword == "TARGET" && d.Get("TARGTYPE") == "TOPIC" {
+		k.Class = objdef.ClassTopic
+	}
+	owner := d.Get(managerOf[a.keyword])
+	return k, k.Name != "" && (objdef.Blank(owner) || owner == queueManager)
+}
+
+// References yields the objects of a queue manager that a definition names, each with the attribute that names it. They need not exist.
+func References(d *objdef.Def, queueManager string) iter.Seq2[string, qmgr.Key] {
+	return func(yield func(string, qmgr.Key) bool) {
+		if class := objdef.ClassOf(d.Kind); class != objdef.ClassNamelist && class != graph.ClassFlow && !slices.Contains(holders, class) {
+			return
+		}
+		for _, a := range slices.Concat(references, otherReferences) {
+			for _, name := range objdef.Items(d.Get(a.keyword)) {
+				if k, local := a.target(d, name, queueManager); local && !yield(a.keyword, k) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // namesAnObject reports whether setting an attribute can cause a warning of warnOfMissingNames.
@@ -48,13 +90,7 @@ func (t *trial) warnOfMissingNames() {
 				t.warnOfMissing(d, "RQMNAME", *via, inCluster)
 			}
 			for _, ref := range references {
-				target := qmgr.Key{Class: ref.class, Name: strings.TrimSpace(d.Get(ref.keyword))}
-				if ref.keyword == "TARGET" && d.Get("TARGTYPE") == "TOPIC" {
-					target.Class = objdef.ClassTopic
-				}
-				remote := ref.keyword == "DEST" && !objdef.Blank(d.Get("DESTQMGR")) && d.Get("DESTQMGR") != t.report.QueueManager
-				remote = remote || ref.keyword == "QNAME" && !objdef.Blank(d.Get("QMNAME")) && d.Get("QMNAME") != t.report.QueueManager
-				if target.Name != "" && !remote && !t.scratch.Defined(target) {
+				if target, local := ref.target(d, d.Get(ref.keyword), t.report.QueueManager); local && !t.scratch.Defined(target) {
 					t.warnOfMissing(d, ref.keyword, target, inCluster)
 				}
 			}

@@ -83,6 +83,8 @@ type Attribute struct {
 	Old   string `json:"old"`
 	New   string `json:"new"`
 	Reset bool   `json:"reset,omitempty"` // by a REPLACE that does not name it
+	// Diff is the change of ESQL source as a unified diff.
+	Diff []string `json:"diff,omitempty"`
 }
 
 // ExitCode is 10 if a command would fail, 2 if there are or may be differences, and otherwise 0.
@@ -154,7 +156,7 @@ func Section(title string, notes []Note) (lines []string) {
 func (c *Change) Lines() []string {
 	lines := []string{fmt.Sprintf("%s %s  %s", signs[c.Action], c.title(), c.Place)}
 	for _, a := range c.Attributes {
-		lines = append(lines, "    "+a.text(c.Action))
+		lines = append(lines, a.lines(c.Action)...)
 	}
 	if c.Messages > 0 {
 		lines = append(lines, fmt.Sprintf("    messages discarded: %d", c.Messages))

@@ -14,6 +14,7 @@ type Goal struct {
 	Def       *objdef.Def       // nil deletes
 	Template  *objdef.Def       // the SYSTEM.DEFAULT object of its kind, or nil
 	Passwords map[string]string // in plaintext, by keyword; any other password stays as it is
+	Forced    []string          // the attributes that may change while the queue is in use, with FORCE
 }
 
 // Next returns the next command on the way from a definition, which may be nil, to the goal, or false if there is none. An object
@@ -34,7 +35,12 @@ func Next(current *objdef.Def, goal Goal) (Statement, bool) {
 	}
 	items := changed(current, goal)
 	s := Statement{Verb: "ALTER", Kind: d.Kind, Name: d.Name, Items: slices.Concat(disposition(d), items)}
+	isForced := func(it attr.Item) bool { return slices.Contains(goal.Forced, it.Key) }
 	switch d.Kind {
+	case "QLOCAL", "QALIAS", "QREMOTE":
+		if slices.ContainsFunc(items, isForced) {
+			s.Items = append(s.Items, flag("FORCE"))
+		}
 	case "QMGR":
 		s.Name = ""
 	case "LISTENER":

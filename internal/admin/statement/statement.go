@@ -30,6 +30,13 @@ func Option(keyword, word string) attr.Item {
 	return attr.Item{Key: keyword, Val: word, Attr: &attr.Attr{Name: keyword, Type: attr.TEnum, Define: attr.Yes, Alter: attr.Yes}}
 }
 
+// flag returns a keyword that has no value.
+func flag(keyword string) attr.Item {
+	it := Option(keyword, "YES")
+	it.Attr.Type = attr.TFlag
+	return it
+}
+
 // Write prints the command, with a line for each attribute unless oneLine is set.
 func (s Statement) Write(w io.Writer, oneLine bool) error {
 	if s.Kind == "ESQL" && s.Verb == "DEFINE" {
