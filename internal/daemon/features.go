@@ -50,9 +50,6 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	d.applies = apply.New(m, d.diffs)
 	d.applies.StartUp, d.applies.FlowRuns = d.startup.texts.read, d.flows.Runs
 	d.applies.AwaitsRefresh = d.security.awaitsRefresh
-	if d.ha != nil {
-		d.applies.ActiveSince = d.clk.Now()
-	}
 	return m, err
 }
 

@@ -22,6 +22,9 @@ type Report struct {
 	// Instance is set by a Check. It tells running queue managers apart, which names and QMIDs do not do for copies of one image.
 	Instance string `json:"instance,omitempty"`
 
+	// MayBeIncomplete says that an undo's period has a crash, which can lose entries of the change log.
+	MayBeIncomplete bool `json:"mayBeIncomplete,omitempty"`
+
 	NotRestored []string `json:"notRestored,omitempty"` // by an undo
 	Undo        string   `json:"undo,omitempty"`        // the shell command that reverses a run; the caller sets it
 }
@@ -99,7 +102,7 @@ func (r *Report) Script() string {
 		}
 	}
 	comment(&b, r.remarks("Would fail")...)
-	if r.ExitCode() == 0 {
+	if r.ExitCode() == 0 && !r.MayBeIncomplete {
 		comment(&b, "Nothing to change.")
 	}
 	return b.String()

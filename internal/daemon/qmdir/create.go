@@ -211,8 +211,14 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 	if err := WriteState(dir, State{Status: lifecycle.StatusEndedNow, PID: 0}.OfThisRelease()); err != nil {
 		return 0, err
 	}
+	var logErr error // it fails the creation, as for any other file of the new directory
+	openLog := func(o qmgr.Options) *changelog.Log {
+		return changelog.New(filepath.Join(dir, ErrorsDir), changelog.FileSize, o.Clock.Now, func(err error) { logErr = err })
+	}
 	n, err := withStore(dir, func(o qmgr.Options) (int, error) {
-		if err := qmgr.Create(o); err != nil {
+		log := openLog(o)
+		log.Created()
+		if err := errors.Join(logErr, log.Close(), qmgr.Create(o)); err != nil {
 			return 0, err
 		}
 		return countObjects(o.Store)
@@ -222,8 +228,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 	}
 	// A store hands its messages to the manager before it takes work, so the flags need an opening of their own.
 	extra, err := withStore(dir, func(qo qmgr.Options) (int, error) {
-		var logErr error
-		qo.Changes = changelog.New(filepath.Join(dir, ErrorsDir), changelog.FileSize, qo.Clock.Now, func(err error) { logErr = err })
+		qo.Changes = openLog(qo)
 		defer qo.Changes.Close()
 		qm, err := qmgr.Open(qo)
 		if err != nil {
@@ -232,7 +237,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 		by := changelog.Actor{User: qo.User, Origin: "qmgrd create", PID: os.Getpid()}
 		made, err := initialCommands(changelog.WithActor(ctx, by), qm, o)
 		stopErr := qm.Stop(ctx, store.Immediate)
-		return made, errors.Join(err, stopErr, logErr) // as for any other file of the new directory
+		return made, errors.Join(err, stopErr, logErr)
 	}, o)
 	return n + extra, err
 }

@@ -41,10 +41,14 @@ type Actor struct {
 	Address     string `json:"address,omitempty"`
 	PID         int    `json:"pid,omitempty"`        // of a local program
 	Connection  string `json:"connection,omitempty"` // of an MQI call, as DISPLAY CONN shows it
+	Forced      bool   `json:"forced,omitempty"`     // the command had FORCE
 }
 
 // FromGroup is the origin of a change that follows one on another member of the queue-sharing group.
 const FromGroup = "queue-sharing group"
+
+// FromQueueManager is the origin of a change that the queue manager makes by itself.
+const FromQueueManager = "queue manager"
 
 type actorKey struct{}
 
@@ -71,6 +75,14 @@ type Entry struct {
 	Group      bool        `json:"group,omitempty"`  // of the QSGDISP(GROUP) definition
 	Attributes []Attribute `json:"attributes,omitempty"`
 	Messages   int         `json:"messagesDiscarded,omitempty"`
+
+	seq int // see storedEntry
+}
+
+// storedEntry is an entry as the files have it.
+type storedEntry struct {
+	Entry
+	Seq int `json:"seq,omitempty"` // orders the entries of one millisecond across the shares
 }
 
 // Attribute is a changed value.

@@ -2,10 +2,11 @@ package changelog
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,55 +21,78 @@ const (
 	NoRotation = math.MaxInt64 // for a program that appends while the queue manager may have the file open
 )
 
-// fileNames lists the files of a log, newest first.
-func fileNames(dir string) (names []string) {
-	for _, name := range []string{"changes.log", "changes.log.1", "changes.log.2", "changes.log.3"} {
-		names = append(names, filepath.Join(dir, name))
-	}
-	return names
-}
-
 // Log appends entries. It is safe for concurrent use, and a nil Log records nothing.
 type Log struct {
-	dir      string
-	file     *obs.Rotating
-	now      func() time.Time
-	report   func(error)
-	lost     atomic.Int64 // entries since the last successful write
-	lastLoss atomic.Pointer[time.Time]
+	dir                string
+	main, applications *obs.Rotating
+	now                func() time.Time
+	report             func(error)
+	lastLoss           atomic.Pointer[time.Time]
+	started            atomic.Bool
+
+	mu   sync.Mutex
+	lost int       // entries since the last successful write
+	last time.Time // of the newest entry
+	seq  int       // of the newest entry
 }
 
 // New returns the log in a directory. report is told when writes begin to fail, and how many entries were lost when they work again.
 func New(dir string, fileSize int64, now func() time.Time, report func(error)) *Log {
-	return &Log{dir: dir, file: obs.NewRotating(fileSize, fileNames(dir)...), now: now, report: report}
+	return &Log{dir: dir, main: obs.NewRotating(fileSize, fileNames(dir)...),
+		applications: obs.NewRotating(fileSize, applicationFileNames(dir)...), now: now, report: report}
 }
 
-// Close closes the file.
-func (l *Log) Close() error { return l.file.Close() }
+// Close closes the files.
+func (l *Log) Close() error { return errors.Join(l.main.Close(), l.applications.Close()) }
 
 // Record writes entries, without a sync.
 func (l *Log) Record(by Actor, entries ...Entry) {
 	if l == nil || len(entries) == 0 {
 		return
 	}
-	var lines []byte
-	if l.lost.Load() > 0 { // the last line may be incomplete
-		lines = append(lines, '\n')
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var main, applications []byte
+	if l.lost > 0 {
+		main = l.appendLine([]byte{'\n'}, byQueueManager, mark(markLoss)) // the last line may be incomplete
 	}
 	for _, e := range entries {
-		e.Version, e.Time, e.Actor = formatVersion, l.now().UTC().Truncate(time.Millisecond), by
-		lines = append(append(lines, encode(&e)...), '\n')
+		if e.Actor = by; e.ofApplication() {
+			applications = l.appendLine(applications, by, e)
+		} else {
+			main = l.appendLine(main, by, e)
+		}
 	}
-	if _, err := l.file.Write(lines); err != nil {
-		l.lastLoss.Store(new(l.now()))
-		if n := int64(len(entries)); l.lost.Add(n) == n {
+	err := errors.Join(write(l.main, main), write(l.applications, applications))
+	switch {
+	case err != nil:
+		if l.lost == 0 {
 			l.report(fmt.Errorf("the change log cannot be written, so changes are not recorded: %w", err))
 		}
-		return
+		l.lost += len(entries)
+		l.lastLoss.Store(new(l.now()))
+	case l.lost > 0:
+		l.report(fmt.Errorf("the change log is written again; changes that it lacks: %d", l.lost))
+		l.lost = 0
 	}
-	if lost := l.lost.Swap(0); lost > 0 {
-		l.report(fmt.Errorf("the change log is written again; changes that it lacks: %d", lost))
+}
+
+// appendLine completes an entry, and appends its line. The caller holds mu.
+func (l *Log) appendLine(lines []byte, by Actor, e Entry) []byte {
+	e.Version, e.Time, e.Actor = formatVersion, l.now().UTC().Truncate(time.Millisecond), by
+	l.seq++
+	if !e.Time.Equal(l.last) {
+		l.last, l.seq = e.Time, 0
 	}
+	return append(append(lines, encode(&storedEntry{e, l.seq})...), '\n')
+}
+
+func write(file *obs.Rotating, lines []byte) error {
+	if len(lines) == 0 {
+		return nil
+	}
+	_, err := file.Write(lines)
+	return err
 }
 
 // encode returns JSON without control characters. The value is a string or an entry, which cannot fail.

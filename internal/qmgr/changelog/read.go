@@ -41,6 +41,7 @@ type Page struct {
 	More    bool    `json:"more"`    // there are older ones
 	Damaged int     `json:"damaged"` // lines that could not be read
 
+	marks       []Entry   // oldest first; complete only with Query.checksCoverage
 	oldest      time.Time // of all entries that were read
 	lastDamage  time.Time // no line that could not be read is later
 	endsDamaged bool      // the file that was read last
@@ -57,9 +58,18 @@ func (l *Log) Read(q Query) (Page, error) {
 
 // Read queries the log in a directory.
 func Read(dir string, q Query) (Page, error) {
-	page := Page{Entries: []Entry{}}
+	main, applications, err := readShares(dir, q)
+	entries := merge(main.Entries, applications.Entries)
+	excess := max(0, len(entries)-q.Limit)
+	return Page{Entries: entries[excess:], More: main.More || applications.More || excess > 0,
+		Damaged: main.Damaged + applications.Damaged}, err
+}
+
+// readFiles queries the files of one share, which are named from the newest to the oldest.
+func readFiles(names []string, q Query) (Page, error) {
+	var page Page
 	var files []*os.File // all are opened first, because a rotation renames them
-	for _, name := range fileNames(dir) {
+	for _, name := range names {
 		f, err := os.Open(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -78,13 +88,13 @@ func Read(dir string, q Query) (Page, error) {
 			page.lastDamage = info.ModTime()
 		}
 	}
-	page.rotated = len(files) == len(fileNames(dir))
+	page.rotated = len(files) == len(names)
 	return page, nil
 }
 
 // prepend adds the entries of an older file.
 func (p *Page) prepend(file io.Reader, q Query) error {
-	var found []Entry
+	var found, marks []Entry
 	nameStart := bytes.TrimSuffix(encode(strings.TrimSuffix(q.Object, "*")), []byte(`"`))
 	originStart := bytes.TrimSuffix(encode(q.Origin), []byte(`"`))
 	damagedBefore := p.Damaged
@@ -104,11 +114,13 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 			p.Damaged++
 			line = line[start:]
 		}
-		var e Entry
-		if json.Unmarshal(line, &e) != nil {
+		var stored storedEntry
+		if json.Unmarshal(line, &stored) != nil {
 			p.Damaged++
 			continue
 		}
+		e := stored.Entry
+		e.seq = stored.Seq
 		if p.oldest.IsZero() || e.Time.Before(p.oldest) {
 			p.oldest = e.Time
 		}
@@ -116,6 +128,10 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 			p.lastDamage = e.Time
 		}
 		damagedBefore = p.Damaged
+		if e.Action.isMark() {
+			marks = append(marks, e)
+			continue
+		}
 		if q.Application != "" && e.Application != q.Application {
 			continue
 		}
@@ -132,5 +148,6 @@ func (p *Page) prepend(file io.Reader, q Query) error {
 	}
 	p.endsDamaged = p.Damaged > damagedBefore
 	p.Entries = slices.Insert(p.Entries, 0, found...)
+	p.marks = slices.Insert(p.marks, 0, marks...)
 	return lines.Err()
 }

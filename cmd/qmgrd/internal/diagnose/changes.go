@@ -81,6 +81,10 @@ func printUndo(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJSON
 	if err == nil && report.Failed() {
 		return cli.WithCode(cli.ExitRefused, errors.New("a command of the undo would fail, so all are comments"))
 	}
+	if err == nil && report.MayBeIncomplete {
+		return cli.WithCode(cli.ExitNothing, errors.New("the undo may be incomplete, because the change log has no clean stop before a "+
+			"start in the period; check the result with qmgrd diff --drift"))
+	}
 	if left := len(report.NotRestored) + len(report.NotRun); left > 0 {
 		fmt.Fprintf(e.Stderr, "warning: the undo is incomplete; the output names %s\n", cli.Counted(left, "item"))
 	}
