@@ -172,9 +172,14 @@ func (m *machine) find(p *path) (*Node, error) {
 			n = &Node{Type: w.typ, value: n.value}
 			continue
 		}
-		if n, _, err = m.among(n, &w); n == nil || err != nil {
+		child, _, err := m.among(n, &w)
+		if child == nil || err != nil {
+			if m.inv.Spy != nil && err == nil {
+				m.reportMiss(*p, i, n, w)
+			}
 			return nil, err
 		}
+		n = child
 	}
 	return n, nil
 }
@@ -212,6 +217,9 @@ func (m *machine) listParent(p *path) (*Node, matcher, error) {
 	w, err := m.matcher(&p.elems[len(p.elems)-1])
 	if err == nil {
 		err = m.memory.Expand(n)
+	}
+	if m.inv.Spy != nil && err == nil {
+		m.reportList(*p, n, w)
 	}
 	return n, w, err
 }

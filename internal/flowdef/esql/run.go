@@ -33,6 +33,7 @@ type Invocation struct {
 	Domain   func(name string) (Domain, bool) // parsers for PARSE and ASBITSTREAM
 	Charsets Charsets
 	Host     Host
+	Spy      Spy // may be nil
 
 	// Interrupted ends the run with its error; it is asked every thousand steps.
 	Interrupted func() error
@@ -269,6 +270,9 @@ func (m *machine) execOne(s stmt) (flow, error) {
 		f, err = s.exec(m)
 		m.memory.Restore(mark)
 		m.scanned(m.memory.handled - handled)
+	}
+	if m.inv.Spy != nil {
+		m.reportStatement(s)
 	}
 	if err != nil {
 		err = m.locate(err, s.where())
