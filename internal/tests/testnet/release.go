@@ -24,11 +24,13 @@ const (
 	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
 	EighthRelease  = "b7cf5e68" // 0.8.0: MQTT sessions and direct delivery
 	NinthRelease   = "2428612d" // 0.9.0: a stop in place, and kept retained publications
+	TenthRelease   = "dbe8833e" // 0.10.0: the history, and the markers of subscriptions that are behind
 )
 
 // Releases lists the commit of every release, oldest first. The data of each must open.
 var Releases = []string{
 	FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease, NinthRelease,
+	TenthRelease,
 }
 
 // PreviousRelease is the latest release, and the only one that may run beside the current code.
