@@ -73,6 +73,15 @@ func (n *Node) Get(queue string) (m *mq.Message) {
 // Drain removes the available messages and returns their bodies.
 func (n *Node) Drain(queue string) (bodies []string) {
 	n.t.Helper()
+	for _, m := range n.DrainMessages(queue) {
+		bodies = append(bodies, string(m.Body))
+	}
+	return bodies
+}
+
+// DrainMessages removes the available messages and returns them.
+func (n *Node) DrainMessages(queue string) (messages []*mq.Message) {
+	n.t.Helper()
 	const unit = 5000 // below MAXUMSGS
 	for empty := false; !empty; {
 		n.withQueue(queue, mq.InputShared, func(q *mq.Queue) {
@@ -82,9 +91,9 @@ func (n *Node) Drain(queue string) (bodies []string) {
 					return
 				}
 				n.check(err)
-				bodies = append(bodies, string(m.Body))
+				messages = append(messages, m)
 			}
 		})
 	}
-	return bodies
+	return messages
 }
