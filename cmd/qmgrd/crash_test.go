@@ -117,7 +117,7 @@ func (c *crashRun) must(args ...string) []byte {
 // start runs the manager as a child and returns when it says ready.
 func (c *crashRun) start() {
 	c.t.Helper()
-	c.proc = exec.Command(filepath.Join(binDir, "qmgrd"), "start", "QM1", "--data", c.data, "--log-level", "error")
+	c.proc = exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "start", "QM1", "--data", c.data, "--log-level", "error")
 	out, err := c.proc.StdoutPipe()
 	if err != nil {
 		c.t.Fatal(err)
@@ -150,7 +150,7 @@ func (c *crashRun) kill() {
 
 // killDuringStart kills a manager while it recovers.
 func (c *crashRun) killDuringStart() {
-	p := exec.Command(filepath.Join(binDir, "qmgrd"), "start", "QM1", "--data", c.data, "--log-level", "error")
+	p := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "start", "QM1", "--data", c.data, "--log-level", "error")
 	if err := p.Start(); err != nil {
 		c.t.Fatal(err)
 	}
@@ -280,7 +280,7 @@ func (c *crashRun) define(ctx context.Context) {
 
 // worker starts a program with a pipe at either end.
 func (c *crashRun) worker(name string, args ...string) (io.WriteCloser, io.Reader, func()) {
-	cmd := exec.Command(filepath.Join(binDir, name), append(args, "--data", c.data)...)
+	cmd := exec.Command(filepath.Join(testnet.Programs(), name), append(args, "--data", c.data)...)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		c.t.Error(err)

@@ -92,14 +92,14 @@ func (d *demo) ends(code int) string {
 
 func TestLifecycle(t *testing.T) {
 	testtier.Long(t)
-	if out := startDemo(t, "testdata/lifecycle.sh", binDir).ends(0); !strings.Contains(out, "all checks passed") {
+	if out := startDemo(t, "testdata/lifecycle.sh", testnet.Programs()).ends(0); !strings.Contains(out, "all checks passed") {
 		t.Errorf("the script ended early:\n%s", out)
 	}
 }
 
 func TestDemoShowsFiveSubjectsBriefly(t *testing.T) {
 	testtier.Long(t)
-	out := startDemo(t, "examples/demo.sh", binDir).ends(0)
+	out := startDemo(t, "examples/demo.sh", testnet.Programs()).ends(0)
 	const shown = `orders/+/state (40) ...
 AMQ8758I...
 $ qmgrd stop SHOP -w
@@ -123,7 +123,8 @@ func TestDemoFailsIfAMessageIsLost(t *testing.T) {
 	testtier.Long(t)
 	bin := t.TempDir()
 	for _, program := range []string{"qmgrd", "runmqsc"} {
-		dropsPuts := fmt.Sprintf("#!/bin/sh\n[ \"$1\" != put ] || exec cat >/dev/null\nexec '%s' \"$@\"\n", filepath.Join(binDir, program))
+		dropsPuts := fmt.Sprintf("#!/bin/sh\n[ \"$1\" != put ] || exec cat >/dev/null\nexec '%s' \"$@\"\n",
+			filepath.Join(testnet.Programs(), program))
 		if err := os.WriteFile(filepath.Join(bin, program), []byte(dropsPuts), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +138,7 @@ var consoleLogin = regexp.MustCompile(`(?s)https://(127\.0\.0\.1:\d+)/console/.*
 
 func TestDemoConsoleRunsUntilInterrupted(t *testing.T) {
 	testtier.Long(t)
-	d := startDemo(t, "examples/demo-console.sh", binDir)
+	d := startDemo(t, "examples/demo-console.sh", testnet.Programs())
 	d.await("the console's address", func() bool { return consoleLogin.MatchString(d.output()) })
 	printed := consoleLogin.FindStringSubmatch(d.output())
 	address, password, data := printed[1], printed[2], printed[3]
@@ -161,7 +162,7 @@ func TestDemoConsoleRunsUntilInterrupted(t *testing.T) {
 	}
 
 	d.await("further bookings", func() bool {
-		display := exec.Command(filepath.Join(binDir, "runmqsc"), "HUB")
+		display := exec.Command(filepath.Join(testnet.Programs(), "runmqsc"), "HUB")
 		display.Env, display.Stdin = []string{"QMGRD_DATA=" + data}, strings.NewReader("DISPLAY AGGRSTATUS(BOOKING) WHERE(COMPLETED GT 2)")
 		out, _ := display.Output() // it fails while nothing matches
 		return strings.Contains(string(out), "AGGRNAME(BOOKING)")

@@ -128,7 +128,7 @@ func (s *guideShell) run() string {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-eu", "-o", "pipefail", "-c", s.script.String())
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.dir, log, log, &syscall.SysProcAttr{Setpgid: true}
-	cmd.Env = append(append(os.Environ(), s.env...), "BUILT="+binDir, "TMPDIR="+s.dir, "REPOSITORY="+guide.Root(t))
+	cmd.Env = append(append(os.Environ(), s.env...), "BUILT="+testnet.Programs(), "TMPDIR="+s.dir, "REPOSITORY="+guide.Root(t))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func TestSurvivesItsLogReaderAndHangup(t *testing.T) {
@@ -35,7 +36,7 @@ func TestSurvivesItsLogReaderAndHangup(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
-			cmd := exec.CommandContext(ctx, filepath.Join(binDir, "qmgrd"), "start", "QM1", "--create", "--data", data,
+			cmd := exec.CommandContext(ctx, filepath.Join(testnet.Programs(), "qmgrd"), "start", "QM1", "--create", "--data", data,
 				"--mqsc", noisy, "--mqsc-lenient")
 			cmd.Stderr = w
 			out, err := cmd.StdoutPipe()

@@ -70,9 +70,9 @@ func (r *remoteRig) command(line string) *exec.Cmd {
 	if strings.Contains(line, " @") {
 		data = filepath.Join(r.home, "no-data")
 	}
-	cmd := exec.CommandContext(ctx, filepath.Join(binDir, words[0]), words[1:]...)
+	cmd := exec.CommandContext(ctx, filepath.Join(testnet.Programs(), words[0]), words[1:]...)
 	if words[0] != "runmqsc" { // the other MQ programs are links to qmgrd
-		cmd.Path = cmp.Or(r.program, filepath.Join(binDir, "qmgrd"))
+		cmd.Path = cmp.Or(r.program, filepath.Join(testnet.Programs(), "qmgrd"))
 	}
 	cmd.Dir = r.home
 	cmd.Env = append([]string{"HOME=" + r.home, "QMGRD_DATA=" + data, "QMGRD_LOOPBACK_ONLY=1", "TERM=xterm"}, r.env...)

@@ -29,15 +29,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
-// binDir holds both binaries as they are shipped: what these tests run are real processes.
-var binDir string
-
 func TestMain(m *testing.M) {
 	if standIn := standIns[filepath.Base(os.Args[0])]; standIn != nil {
 		standIn(os.Args[1:])
 		os.Exit(0)
 	}
-	os.Exit(testnet.RunWithPrograms(m, &binDir))
+	os.Exit(testnet.RunWithPrograms(m))
 }
 
 // longScripts restart the members of a queue-sharing group many times, wait for timers, or make many keys or messages.
@@ -67,7 +64,7 @@ func runScripts(t *testing.T, long bool) {
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(25 * time.Minute), // for all scripts together; it only catches a hang
 		Setup: func(e *testscript.Env) error {
-			e.Setenv("PATH", strings.Join([]string{binDir, tools, e.Getenv("PATH")}, string(os.PathListSeparator)))
+			e.Setenv("PATH", strings.Join([]string{testnet.Programs(), tools, e.Getenv("PATH")}, string(os.PathListSeparator)))
 			data := filepath.Join(e.WorkDir, "d")
 			e.Setenv("QMGRD_DATA", data)
 			e.Setenv("QMGRD_LOOPBACK_ONLY", "1")
@@ -309,7 +306,7 @@ func startWithScript(t *testing.T, script string, flags ...string) (data string)
 }
 
 func tool(name, data string, stdin io.Reader, args ...string) ([]byte, error) {
-	cmd := exec.Command(filepath.Join(binDir, name), args...)
+	cmd := exec.Command(filepath.Join(testnet.Programs(), name), args...)
 	cmd.Env = append(os.Environ(), "QMGRD_DATA="+data)
 	cmd.Stdin = stdin
 	var stderr bytes.Buffer

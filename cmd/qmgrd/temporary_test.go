@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon/temporary"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -27,7 +28,7 @@ type temporaryProcess struct {
 func launchTemporary(t *testing.T, tmp, line string) *temporaryProcess {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", line)
-	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, "PATH="+binDir+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, "PATH="+testnet.Programs()+":"+os.Getenv("PATH"))
 	cmd.Stderr = os.Stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
@@ -79,7 +80,7 @@ func TestTemporaryServerEndsAndDeletesItsData(t *testing.T) {
 		case "input":
 			err = p.in.Close()
 		case "command":
-			err = exec.Command(filepath.Join(binDir, "qmgrd"), "stop", "--immediate", "--data", at.Data, at.QueueManager).Run()
+			err = exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "stop", "--immediate", "--data", at.Data, at.QueueManager).Run()
 		default:
 			err = p.Process.Signal(how.(syscall.Signal))
 		}

@@ -14,8 +14,25 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
-// RunWithPrograms runs tests of the shipped programs, and returns the exit code. It first sets binDir to their directory.
-func RunWithPrograms(m *testing.M, binDir *string) int {
+var programsDir string
+
+// Programs returns the directory of qmgrd and runmqsc, for a test that runs within RunWithPrograms.
+func Programs() string {
+	BuiltByMake()
+	return programsDir
+}
+
+// BuiltByMake returns the directory of the programs that make has built, or "".
+//
+// Go's cache of test results knows only what a test reads while it runs. So each call also reads the hash of the programs, which make
+// passes too, and a changed program runs the test again.
+func BuiltByMake() string {
+	_ = os.Getenv("BIN_HASH")
+	return os.Getenv("BIN")
+}
+
+// RunWithPrograms runs tests of the shipped programs, and returns the exit code.
+func RunWithPrograms(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "qmgrd-bin-")
 	if err == nil {
 		defer os.RemoveAll(dir)
@@ -25,7 +42,7 @@ func RunWithPrograms(m *testing.M, binDir *string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	*binDir = dir
+	programsDir = dir
 	os.Setenv("QMGRD_LOOPBACK_ONLY", "1") // scripts name foreign hosts in CONNAME
 	for _, v := range []string{"QMGRD_DATA", "QMGRD_QM", "MQ_QMGR_NAME", "STATE_DIRECTORY", "NOTIFY_SOCKET"} {
 		os.Unsetenv(v)
@@ -35,7 +52,7 @@ func RunWithPrograms(m *testing.M, binDir *string) int {
 
 // providePrograms puts qmgrd and runmqsc in dir: those in the directory $BIN if it is set, and otherwise newly built ones.
 func providePrograms(dir string) error {
-	built := os.Getenv("BIN")
+	built := BuiltByMake()
 	if built == "" {
 		cmd := exec.Command("go", "build", "-buildvcs=false", "-o", dir+string(filepath.Separator),
 			"github.com/qmgrd/qmgrd/cmd/qmgrd", "github.com/qmgrd/qmgrd/cmd/runmqsc")

@@ -20,7 +20,7 @@ func hasPinnedFiles(release string) bool {
 
 // currentProgram returns the qmgrd that make has built, or builds one.
 func currentProgram(t *testing.T) string {
-	if dir := os.Getenv("BIN"); dir != "" {
+	if dir := testnet.BuiltByMake(); dir != "" {
 		return filepath.Join(dir, "qmgrd")
 	}
 	program := filepath.Join(t.TempDir(), "qmgrd")

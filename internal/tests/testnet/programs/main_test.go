@@ -8,7 +8,4 @@ import (
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
-// binDir holds qmgrd and runmqsc.
-var binDir string
-
-func TestMain(m *testing.M) { os.Exit(testnet.RunWithPrograms(m, &binDir)) }
+func TestMain(m *testing.M) { os.Exit(testnet.RunWithPrograms(m)) }

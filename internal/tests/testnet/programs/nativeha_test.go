@@ -43,9 +43,9 @@ func newHAHosts(t *testing.T) (hosts []*haHost) {
 
 // run runs a command with input, and returns its output and exit code.
 func (h *haHost) run(input string, argv ...string) (string, int) {
-	program := cmp.Or(h.released, filepath.Join(binDir, "qmgrd"))
+	program := cmp.Or(h.released, filepath.Join(testnet.Programs(), "qmgrd"))
 	if argv[0] == "runmqsc" {
-		program = filepath.Join(binDir, argv[0])
+		program = filepath.Join(testnet.Programs(), argv[0])
 	}
 	cmd := exec.Command(program)
 	cmd.Args, cmd.Stdin, cmd.Env = argv, strings.NewReader(input), append(os.Environ(), append(h.env, "QMGRD_DATA="+h.data)...)
@@ -255,7 +255,8 @@ func (h *haHost) startActivated() string {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	cmd := exec.Command("sh", "-c", `LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" start --dev --listen "$1"`, filepath.Join(binDir, "qmgrd"), l.Addr().String())
+	cmd := exec.Command("sh", "-c", `LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" start --dev --listen "$1"`,
+		filepath.Join(testnet.Programs(), "qmgrd"), l.Addr().String())
 	cmd.Env, cmd.ExtraFiles = append(os.Environ(), append(h.env, "QMGRD_DATA="+h.data)...), []*os.File{socket}
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
@@ -313,7 +314,7 @@ func TestProbesAcceptAStartingQueueManager(t *testing.T) {
 	if err := syscall.Mkfifo(script, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	start := exec.Command(filepath.Join(binDir, "qmgrd"), "start", "QM1", "--data", h.data, "--mqsc", script)
+	start := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "start", "QM1", "--data", h.data, "--mqsc", script)
 	if err := start.Start(); err != nil {
 		t.Fatal(err)
 	}

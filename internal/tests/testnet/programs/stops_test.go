@@ -181,7 +181,8 @@ func (p *instance) launch() {
 	p.mu.Lock()
 	p.told = nil
 	p.mu.Unlock()
-	cmd := exec.Command(filepath.Join(binDir, "qmgrd"), append([]string{"start", "QM1", "--data", p.data, "--mqsc", p.dir}, p.options...)...)
+	cmd := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"),
+		append([]string{"start", "QM1", "--data", p.data, "--mqsc", p.dir}, p.options...)...)
 	stdout, errOut := os.Create(filepath.Join(p.dir, "stdout"))
 	journal, errJournal := os.Create(filepath.Join(p.dir, "journal"))
 	p.must(errors.Join(errOut, errJournal))

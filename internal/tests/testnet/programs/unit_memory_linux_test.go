@@ -28,7 +28,7 @@ func TestUnitStopDuringALargeGetStaysWithinMemoryMax(t *testing.T) {
 		}
 	}
 	pid := h.printedStatus().PID
-	get := exec.Command(filepath.Join(binDir, "qmgrd"), "get", "QM1", "Q", "--file", "--data", h.data)
+	get := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "get", "QM1", "Q", "--file", "--data", h.data)
 	_, err := get.StdoutPipe() // it is not read, so nothing is acknowledged
 	h.must(err)
 	h.must(get.Start())

@@ -76,7 +76,7 @@ func newUnitHost(t *testing.T) *unitHost {
 	})
 	var journal syscall.Stat_t
 	h.must(syscall.Stat(filepath.Join(dir, "journal"), &journal))
-	h.env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "PROGRAM=" + filepath.Join(binDir, "qmgrd"),
+	h.env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "PROGRAM=" + filepath.Join(testnet.Programs(), "qmgrd"),
 		"UNIT_NOTIFY=" + notify.LocalAddr().String(), fmt.Sprintf("UNIT_JOURNAL=%d:%d", journal.Dev, journal.Ino)}
 	t.Cleanup(func() {
 		testnet.Eventually(t, "the queue manager to end", func() bool { testnet.KillAll(h.data); return h.shows("Ended|^$", "dspmq") })
@@ -152,7 +152,7 @@ func (h *unitHost) mqsc(commands string) {
 
 // connectApplication starts a program that stays connected until the result is called.
 func (h *unitHost) connectApplication() (disconnect func()) {
-	cmd := exec.Command(filepath.Join(binDir, "qmgrd"), "put", "QM1", "H", "--data", h.data)
+	cmd := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "put", "QM1", "H", "--data", h.data)
 	in, err := cmd.StdinPipe()
 	h.must(err)
 	h.must(cmd.Start())
@@ -209,7 +209,7 @@ func TestWaitingStopNamesTheConnections(t *testing.T) {
 	out, err := os.Create(filepath.Join(h.dir, "stop.out"))
 	h.must(err)
 	defer out.Close()
-	stop := exec.Command(filepath.Join(binDir, "qmgrd"), "stop", "QM1", "-w", "--data", h.data)
+	stop := exec.Command(filepath.Join(testnet.Programs(), "qmgrd"), "stop", "QM1", "-w", "--data", h.data)
 	stop.Stderr = out
 	h.must(stop.Start())
 	testnet.Eventually(t, "the report", func() bool { return strings.Contains(h.read("stop.out"), `disconnect: "qmgrd"`) })
@@ -245,7 +245,7 @@ func TestUnitStartIsNotRetriedAfterAStop(t *testing.T) {
 	t.Parallel()
 	h := newUnitHost(t)
 	h.must(h.startUnit())
-	h.mqsc("DEFINE SERVICE(STOP) CONTROL(STARTONLY) STARTCMD('" + filepath.Join(binDir, "qmgrd") + "') STARTARG('stop QM1')")
+	h.mqsc("DEFINE SERVICE(STOP) CONTROL(STARTONLY) STARTCMD('" + filepath.Join(testnet.Programs(), "qmgrd") + "') STARTARG('stop QM1')")
 	h.want(0, "ended", "endmqm", "-i", "QM1")
 	script := filepath.Join(h.dir, "endless.mqsc")
 	h.must(syscall.Mkfifo(script, 0o600))
