@@ -1,6 +1,9 @@
 package esql
 
-import "unicode/utf8"
+import (
+	"slices"
+	"unicode/utf8"
+)
 
 // Advice: remarks about code that compiles and runs, but may not do what its author expects.
 
@@ -31,6 +34,33 @@ func (p *parser) adviseOfNumberPattern(at Pos, pattern numberPattern, to Kind, e
 	case to != Character && pattern.firstGroup == 0:
 		p.changed(at, "a separator that this number pattern does not have is an error, and is no longer dropped")
 	}
+}
+
+// adviseOfCast names a CAST between types whose result has changed.
+func (p *parser) adviseOfCast(c *castExpr) {
+	switch from, to := staticKind(c.of[0]), c.to.kind; {
+	case len(c.of) > 1:
+	case from == Date && (to == Timestamp || to == GMTTimestamp):
+		p.changed(c.Pos, "a DATE cast to a timestamp gets the current time: for midnight, write CAST(date, TIME '00:00:00' AS "+to.String()+")")
+	case from == Float && (to == Character || to == Decimal) && c.format == nil && c.to.precision == 0:
+		p.changed(c.Pos, "a FLOAT cast to "+to.String()+" keeps 15 digits")
+	case usesOffsetOfDate(c, from):
+		p.changed(c.Pos, "a TIMESTAMP has the offset of its own date, not of today, which matters in a zone with daylight saving time")
+	}
+}
+
+// usesOffsetOfDate reports whether a CAST is known to apply the local offset to a timestamp other than the current one.
+func usesOffsetOfDate(c *castExpr, from Kind) bool {
+	to := c.to.kind
+	format, ok := c.format.(*literal)
+	if !ok {
+		return from == Timestamp && to == GMTTimestamp || from == GMTTimestamp && to == Timestamp
+	}
+	if to != Timestamp && from != Timestamp {
+		return false
+	}
+	tokens, _ := splitPattern(format.v.s)
+	return slices.ContainsFunc(tokens, func(t patternToken) bool { return t.letter == 'Z' || t.letter == 'z' })
 }
 
 // isOneUnit reports whether x is known to be at most one character, byte or bit.

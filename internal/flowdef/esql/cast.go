@@ -35,6 +35,7 @@ type castOptions struct {
 	hasCCSID, hasFormat bool
 	page                int64
 	zone                *localZone
+	midnight            bool // a DATE becomes the start of its day, as in a comparison
 	charsets            Charsets
 }
 
@@ -117,7 +118,7 @@ func castToCharacter(v Value, o castOptions) (Value, error) {
 	case v.kind.isTime():
 		return char(v.String()), nil
 	}
-	return char(v.display()), nil
+	return char(roundFloat(v).display()), nil
 }
 
 func castToNumber(v Value, t declType) (Value, error) {
@@ -174,7 +175,17 @@ func castToNumber(v Value, t declType) (Value, error) {
 	case Integer:
 		return numberToInt(v, t)
 	}
-	return numberToDecimal(v, t)
+	return numberToDecimal(roundFloat(v), t)
+}
+
+// roundFloat rounds a FLOAT to the 15 digits that a cast to DECIMAL or CHARACTER keeps. It leaves other values alone.
+func roundFloat(v Value) Value {
+	if v.kind == Float {
+		if f, err := strconv.ParseFloat(strconv.FormatFloat(v.float(), 'e', 14, 64), 64); err == nil {
+			return Double(f)
+		}
+	}
+	return v
 }
 
 func numberToInt(v Value, t declType) (Value, error) {
@@ -341,6 +352,8 @@ func castToMoment(v Value, t declType, o castOptions) (Value, error) {
 		us += o.zone.today(from)
 	}
 	switch {
+	case v.kind == Date && (t.kind == Timestamp || t.kind == GMTTimestamp) && !o.midnight:
+		us += o.zone.current(to) - o.zone.today(to)
 	case (v.kind == Time || v.kind == GMTTime) && t.kind == Date:
 		return Value{}, noCast(v, t)
 	case from && !to && !bare:

@@ -134,7 +134,7 @@ func (x *isTest) eval(m *machine) (Value, error) {
 		}
 		is = known && b == (x.what == "TRUE") && x.what != "UNKNOWN" || !known && x.what == "UNKNOWN"
 	case "INF", "INFINITY":
-		is = v.kind == Float && math.IsInf(v.float(), 0)
+		is = v.kind == Float && math.IsInf(v.float(), x.sign)
 	case "NAN":
 		is = v.kind == Float && math.IsNaN(v.float())
 	default:

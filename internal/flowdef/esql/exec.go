@@ -31,7 +31,7 @@ func (s *declareStmt) exec(m *machine) (flow, error) {
 			}
 			moved := n != nil
 			if n == nil { // points to where the path begins, LASTMOVE says FALSE
-				if n, err = m.startOf(s.ref); err != nil {
+				if n, err = m.unresolved(s.ref); err != nil {
 					return flow{}, err
 				}
 			}
@@ -145,7 +145,7 @@ func (s *forStmt) exec(m *machine) (flow, error) {
 		if err := m.turn(s.Pos); err != nil {
 			return flow{}, err
 		}
-		if n.parent == nil && len(s.of.elems) > 0 {
+		if n.disconnected || n.parent == nil && len(s.of.elems) > 0 {
 			continue // the loop itself has deleted it
 		}
 		*m.slot(s.v) = variable{node: n, moved: true}

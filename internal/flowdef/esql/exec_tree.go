@@ -96,6 +96,9 @@ func (m *machine) storeField(target, src *path) error {
 		return err
 	}
 	if from == nil {
+		if body := m.missingBody(src); body != nil {
+			return m.memory.Expand(body)
+		}
 		return m.storeNull(target)
 	}
 	if from.value.IsNull() && from.first == nil && !from.isLazy() && from.Type.Class() == TypeNameValue {
@@ -464,6 +467,7 @@ func (s *deleteStmt) exec(m *machine) (flow, error) {
 			return flow{}, err
 		}
 	}
+	n.disconnect()
 	m.memory.remove(n)
 	return flow{}, nil
 }
@@ -478,6 +482,8 @@ func (s *moveStmt) exec(m *machine) (flow, error) {
 		ref = m.slot(s.ref) // a call in the path may have moved the slots
 		if ref.moved = n != nil; ref.moved {
 			ref.node = n
+		} else if body := m.missingBody(s.to); body != nil {
+			ref.node = body
 		}
 		return flow{}, nil
 	}
@@ -485,7 +491,9 @@ func (s *moveStmt) exec(m *machine) (flow, error) {
 	if cur == nil {
 		return flow{}, fail(0, "%s is used before its DECLARE", s.ref.name)
 	}
-	ref.moved = false
+	if ref.moved = false; cur.disconnected {
+		return flow{}, nil
+	}
 	w, err := s.wanted(m, cur)
 	if err != nil {
 		return flow{}, err
@@ -494,7 +502,8 @@ func (s *moveStmt) exec(m *machine) (flow, error) {
 		return flow{}, err
 	}
 	n, next := moveFrom(cur, s.pos)
-	for n != nil && !w.matches(n) {
+	exactType := s.repeatType && cur.domainName() == "XMLNSC" // there, a leaf and a folder have different types
+	for n != nil && (!w.matches(n) || exactType && n.Type != cur.Type) {
 		n = next(n)
 	}
 	ref = m.slot(s.ref) // evaluating names may have moved the slots
@@ -523,7 +532,7 @@ func moveFrom(cur *Node, pos position) (*Node, func(*Node) *Node) {
 func (s *moveStmt) wanted(m *machine, cur *Node) (matcher, error) {
 	w := matcher{nameTest: nameTest{any: true, nsAny: s.names.name == nil || s.names.anyNamespace, class: s.names.class}}
 	if s.repeatType {
-		if w.hasType, w.typ = true, cur.Type; cur.Type.isElement() { // whether an item has children does not end a list
+		if w.hasType, w.typ = true, cur.Type; cur.Type.isElement() {
 			w.typ = XMLElement
 		}
 	}
@@ -566,6 +575,8 @@ func (s *attachStmt) exec(m *machine) (flow, error) {
 	switch {
 	case n == nil:
 		return flow{}, fail(0, "%s is used before its DECLARE", s.ref.name)
+	case n.disconnected:
+		return flow{}, nil
 	case n.parent != nil:
 		return flow{}, fail(0, "%s is still attached to %s: DETACH it first", s.ref.name, n.parent.Path())
 	case at.root() == n:

@@ -268,7 +268,7 @@ func sleep(m *machine, a []Value) (Value, error) {
 
 // eval: the moments are those at which the run began.
 func (x *special) eval(m *machine) (Value, error) {
-	gmt := m.zone.now - m.zone.offset
+	gmt := m.zone.current(true)
 	switch x.name {
 	case "CURRENT_DATE":
 		return moment(Date, m.zone.now)

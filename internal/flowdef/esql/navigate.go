@@ -160,7 +160,7 @@ func (m *machine) nth(n *Node, w *matcher, want int64) (*Node, int64) {
 // find follows a path; nil when it does not resolve.
 func (m *machine) find(p *path) (*Node, error) {
 	n, err := m.startOf(p)
-	if err != nil || p.v == nil && m.rootOf(p.root) == nil {
+	if err != nil || n.disconnected || p.v == nil && m.rootOf(p.root) == nil {
 		return nil, err
 	}
 	for i := range p.elems {
@@ -173,11 +173,14 @@ func (m *machine) find(p *path) (*Node, error) {
 			continue
 		}
 		child, _, err := m.among(n, &w)
-		if child == nil || err != nil {
-			if m.inv.Spy != nil && err == nil {
+		if err != nil {
+			return nil, err
+		}
+		if child == nil {
+			if m.inv.Spy != nil {
 				m.reportMiss(*p, i, n, w)
 			}
-			return nil, err
+			return nil, m.checkAbsent(n, w.name, i+1 < len(p.elems) || p.isFront)
 		}
 		n = child
 	}
@@ -227,7 +230,7 @@ func (m *machine) listParent(p *path) (*Node, matcher, error) {
 // front is the path without its last element.
 func (p *path) front() path {
 	front := *p
-	front.elems, front.many = p.elems[:len(p.elems)-1], false
+	front.elems, front.many, front.isFront = p.elems[:len(p.elems)-1], false, true
 	return front
 }
 
@@ -251,7 +254,9 @@ func (m *machine) ensure(p *path) (*Node, error) { return m.create(p, false) }
 // create is ensure. With optional set, it returns nil at an element that cannot be created.
 func (m *machine) create(p *path, optional bool) (*Node, error) {
 	n, err := m.startOf(p)
-	if err == nil && p.v != nil && p.v.typ.kind == refKind {
+	if n.disconnected { // what is written here is discarded
+		n = &Node{Type: TypeName, deleted: true}
+	} else if err == nil && p.v != nil && p.v.typ.kind == refKind {
 		if err = m.mutable(n); err == nil && p.v.name != "" { // the unnamed reference is to a temporary row
 			err = m.adopt(n)
 		}

@@ -106,6 +106,7 @@ type Node struct {
 	Type            Type
 	pristine        bool // unchanged since it was parsed, and so is everything below
 	deleted         bool // the top of a part that was deleted, not detached
+	disconnected    bool // destroyed by a DELETE statement, so that references to it have no effect
 	base64          bool // its type includes base64Binary
 	Namespace, Name string
 
@@ -291,6 +292,13 @@ func (n *Node) Detach() {
 		p.last = n.prev
 	}
 	n.parent, n.prev, n.next = nil, nil, nil
+}
+
+// disconnect marks what a DELETE of n destroys. The root of a tree is only emptied.
+func (n *Node) disconnect() {
+	for c := n; c != nil; c = step(c, n) {
+		c.disconnected = c.parent != nil
+	}
 }
 
 // Clear takes away value, children and unparsed content.

@@ -264,8 +264,8 @@ func together(a, b Value, zone *localZone) (Value, Value, error) {
 		}
 	case a.kind.isTime() && b.kind.isTime():
 		if to, ok := commonMoment(a.kind, b.kind); ok {
-			if a, err = castTo(a, typeOf(to), castOptions{zone: zone}); err == nil {
-				b, err = castTo(b, typeOf(to), castOptions{zone: zone})
+			if a, err = castTo(a, typeOf(to), castOptions{zone: zone, midnight: true}); err == nil {
+				b, err = castTo(b, typeOf(to), castOptions{zone: zone, midnight: true})
 			}
 			return a, b, err
 		}

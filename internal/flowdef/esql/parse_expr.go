@@ -86,6 +86,10 @@ func (p *parser) predicate() expr {
 	}
 	if p.accept("IS") {
 		t := &isTest{Pos: at, x: p.one(x), not: p.accept("NOT")}
+		if (p.t.punct("+") || p.t.punct("-")) && strings.HasPrefix(p.look(1).word, "INF") {
+			t.sign = map[string]int{"+": 1, "-": -1}[p.t.text]
+			p.advance()
+		}
 		if !p.isAny("NULL", "TRUE", "FALSE", "UNKNOWN", "INF", "INFINITY", "NAN", "NUM", "NUMBER") {
 			p.expected("NULL", "TRUE", "FALSE", "UNKNOWN", "NUM")
 		}
@@ -335,6 +339,7 @@ func (p *parser) checkCast(c *castExpr) {
 	if len(c.of) > 1 && !c.to.kind.isTime() {
 		p.cannotRun(c.Pos, "CAST of several values AS "+c.to.String()+" is not supported: cast each value on its own")
 	}
+	p.adviseOfCast(c)
 	format, ok := c.format.(*literal)
 	if !ok || format.v.kind != Character || p.failed {
 		return
@@ -372,6 +377,10 @@ func staticKind(x expr) Kind {
 		return x.v.kind
 	case *castExpr:
 		return x.to.kind
+	case *special:
+		if strings.HasSuffix(x.name, "DATE") {
+			return Date
+		}
 	case *path:
 		if x.scalar() {
 			return x.v.typ.kind
@@ -475,9 +484,11 @@ func (p *parser) selectItems(s *selectExpr) {
 	s.items = p.items(false)
 }
 
-// items reads expr [AS name] with commas between. In a ROW, a list without AS gives fields named after its position: Column0.
+// items reads expr [AS name] with commas between. A computed column without AS is numbered: in a ROW by its position from Column0,
+// in a SELECT from Column1.
 func (p *parser) items(inRow bool) []selectItem {
 	var out []selectItem
+	unnamed := 0
 	for !p.failed {
 		it := selectItem{x: p.anyExpr()}
 		if p.accept("AS") {
@@ -488,6 +499,10 @@ func (p *parser) items(inRow bool) []selectItem {
 			if it.name = f.name; len(f.elems) > 0 {
 				it.name = f.elems[len(f.elems)-1].name
 			}
+		} else if unnamed++; inRow {
+			it.name = "Column" + strconv.Itoa(len(out))
+		} else {
+			it.name = "Column" + strconv.Itoa(unnamed)
 		}
 		out = append(out, it)
 		if !p.acceptPunct(",") || len(out) > maxChain {

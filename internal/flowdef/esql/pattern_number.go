@@ -107,7 +107,7 @@ func castWithNumberPattern(v Value, t declType, pattern string) (Value, error) {
 		}
 		return castToNumber(n, t)
 	}
-	if v, err = numberToDecimal(v, typeOf(Decimal)); err != nil {
+	if v, err = castToNumber(v, typeOf(Decimal)); err != nil {
 		return Value{}, err
 	}
 	return p.format(shiftDecimal(v, p.shift))

@@ -451,7 +451,7 @@ func (m *machine) argument(par param, x expr, to *variable) error {
 		}
 		n, err := m.find(x.(*path))
 		if n == nil && err == nil {
-			n, err = m.startOf(x.(*path))
+			n, err = m.unresolved(x.(*path))
 		} else {
 			to.moved = true
 		}

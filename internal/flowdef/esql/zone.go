@@ -15,17 +15,19 @@ func zoneAt(now time.Time) localZone {
 	return localZone{now.Location(), now.UnixMicro() + offset, offset}
 }
 
-// today returns the midnight that began the run's day, in local time or in GMT.
-func (z *localZone) today(gmt bool) int64 {
-	if z == nil {
+// current returns the start of the run, in local time or in GMT.
+func (z *localZone) current(gmt bool) int64 {
+	switch {
+	case z == nil:
 		return 0
+	case gmt:
+		return z.now - z.offset
 	}
-	now := z.now
-	if gmt {
-		now -= z.offset
-	}
-	return floorDiv(now, usDay) * usDay
+	return z.now
 }
+
+// today returns the midnight that began the run's day, in local time or in GMT.
+func (z *localZone) today(gmt bool) int64 { return floorDiv(z.current(gmt), usDay) * usDay }
 
 // offsetOf returns the local offset that applies to a datetime. A time without a date has the current offset.
 func (z *localZone) offsetOf(k Kind, us int64) int64 {

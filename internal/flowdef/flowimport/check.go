@@ -61,11 +61,11 @@ func (w *workspace) check() (problems Problems, files int) {
 	return slices.Concat(problems, unreached, w.unappliedOverrides()), files
 }
 
-// addFileFaults reports the errors in a file. Unsupported features are only warnings here.
+// addFileFaults reports the errors and the advice for a file. Unsupported features are only warnings here.
 func (p *Problems) addFileFaults(program *esql.Program, f *file) {
-	for _, fault := range program.Faults() {
+	for _, fault := range slices.Concat(program.Faults(), program.Advice()) {
 		if fault.File == f.name {
-			p.addFaults(esql.Faults{fault}, fault.Kind == esql.UnsupportedFault || fault.Kind == esql.EmptyFault)
+			p.addFaults(esql.Faults{fault}, fault.Kind != esql.SemanticFault && fault.Kind != esql.SyntaxFault)
 		}
 	}
 }

@@ -165,6 +165,7 @@ func (s *scriptChecker) validate(f *scriptFlow) {
 	}
 	program := s.compiler.Link(files)
 	s.programs = append(s.programs, program)
+	s.problems.addFaults(program.Advice(), true)
 	s.problems.addFindings(f.Validate(graph.Options{FindModule: program.Find, Compat: true}), f.positions)
 	s.problems.addDeadEnds(&f.Graph, f.positions)
 }

@@ -324,6 +324,8 @@ func (p *xmlParser) end(name string) {
 		}
 		if p.cdata && len(p.text) > 0 {
 			p.current.Type = esql.XMLNSCCDataField
+		} else if p.domain.compact && len(p.text) == 0 {
+			p.current.Type = esql.XMLNSCFolder
 		}
 	}
 	p.scope.truncate(e.scope)
