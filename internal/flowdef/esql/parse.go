@@ -27,7 +27,6 @@ type parser struct {
 	labels    []labelled
 	nextLabel int
 	depth     int
-	inOptions bool // among the clauses of PARSE or ASBITSTREAM
 
 	outer       *outerScope
 	routines    map[scopedName][]*routine
