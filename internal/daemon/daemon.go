@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm"
 	"github.com/qmgrd/qmgrd/internal/base/memory/alarm/gauge"
@@ -96,6 +97,8 @@ type daemon struct {
 	spans    spanExport
 	diffs    *diff.Service
 	applies  *apply.Service
+	// openClients counts the connections of SVRCONN, AMQP and MQTT channels by their definitions.
+	openClients unapplied.Clients
 	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
 	foreground sync.Map
 

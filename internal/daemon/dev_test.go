@@ -38,6 +38,8 @@ func (p *onePort) Start(name, addr string, _ int) (string, error) {
 	return addr, nil
 }
 
+func (p *onePort) Move(name, addr string, _ int) (string, error) { return p.Start(name, addr, 0) }
+
 func (p *onePort) Stop(string) error {
 	p.bound = ""
 	return nil

@@ -47,9 +47,9 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	m, err := qmgr.Open(f.options)
 	d.diffs = diff.New(m, d.scratchCommands)
 	d.diffs.BuiltIn = d.builtInListener
+	d.diffs.Running = d.unappliedSources()
 	d.applies = apply.New(m, d.diffs)
 	d.applies.StartUp, d.applies.FlowRuns = d.startup.texts.read, d.flows.Runs
-	d.applies.AwaitsRefresh = d.security.awaitsRefresh
 	return m, err
 }
 

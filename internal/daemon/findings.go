@@ -18,7 +18,7 @@ import (
 // joinTime is how long after a start the other instances and members have to join, before the status warns of their absence.
 const joinTime = time.Minute
 
-// ownFindings visits no queue, channel or connection, because probes and systemd ask for the status often.
+// ownFindings visits no queue or connection, because probes and systemd ask for the status often.
 // ha is nil unless the queue manager is replicated.
 func (d *daemon) ownFindings(ha *api.NativeHA) []diagnosis.Finding {
 	stats := d.store.Stats()
@@ -26,7 +26,7 @@ func (d *daemon) ownFindings(ha *api.NativeHA) []diagnosis.Finding {
 	if d.controllerWarning != "" {
 		list = append(list, d.warned(diagnosis.NoController, d.controllerWarning)...)
 	}
-	list = slices.Concat(list, d.security.findings(), d.groupFindings(), d.standbyFindings(),
+	list = slices.Concat(list, d.security.findings(), d.unappliedFindings(), d.groupFindings(), d.standbyFindings(),
 		d.warned(diagnosis.PublicationsHeld, d.heldPublicationWarnings()...))
 	if err := d.isolation(); err != nil {
 		list = append(list, d.warned(diagnosis.Rehearsal, err.Error())...)

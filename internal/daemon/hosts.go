@@ -35,6 +35,7 @@ type (
 )
 
 func (n noListeners) Start(string, string, int) (string, error) { return "", n.why }
+func (n noListeners) Move(string, string, int) (string, error)  { return "", n.why }
 func (n noListeners) Stop(string) error                         { return n.why }
 func (n noServices) Start(hosted.ServiceSpec) (int, error)      { return 0, n.why }
 func (n noServices) Stop(hosted.ServiceSpec) error              { return n.why }

@@ -44,7 +44,8 @@ func (up *startup) moveListeners(ctx context.Context) error {
 	bound := up.listeners.Bound()
 	for _, was := range up.early {
 		for _, def := range up.qm.Definitions(was.Name, qmgr.ClassListener) {
-			moved := listenerPort(def) != listenerPort(was.def) || def.Get("IPADDR") != was.def.Get("IPADDR")
+			moved := listenerPort(def) != listenerPort(was.def) || def.Get("IPADDR") != was.def.Get("IPADDR") ||
+				def.Get("BACKLOG") != was.def.Get("BACKLOG")
 			runs := slices.ContainsFunc(bound, func(b ports.Bound) bool { return b.Name == was.Name })
 			switch {
 			case moved && !was.deleted && slices.Contains(bound, was.Bound):

@@ -32,7 +32,7 @@ func (d *daemon) addMQTT(f *features) error {
 
 func (d *daemon) portOptions(f *features) portchannel.Options {
 	return portchannel.Options{User: f.options.User, Version: Version, Spiller: d.store, NoAutoStart: d.opt.NoAutoStart,
-		Listen: d.listenForChannel}
+		Listen: d.listenForChannel, Clients: &d.openClients}
 }
 
 func (d *daemon) addPortChannels(f *features, engine qmgr.Component, set *portchannel.Set) {

@@ -116,6 +116,7 @@ func (s *security) startSecurity() {
 func (s *security) loadKeysAtStart() {
 	warnings, err := s.loadKeys()
 	if err != nil {
+		s.keyCheck.failedAtStart.Store(new(keySettingsOf(s.qm.QmgrDef())))
 		s.log.Error().Str(obs.FieldAMQ, "AMQ9657E").Err(err).Msg("keys and certificates cannot be used")
 	}
 	s.warn(warnings...)
@@ -123,7 +124,7 @@ func (s *security) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (s *security) loadKeys() (warnings []string, err error) {
-	advice, err := s.loadInto(s.keys)
+	advice, err := loadInto(s.keys, keySettingsOf(s.qm.QmgrDef()), s.channelLabels())
 	warnings = s.loadLoginIssuers()
 	if advice != "" && err != nil {
 		return warnings, err
@@ -132,6 +133,7 @@ func (s *security) loadKeys() (warnings []string, err error) {
 		warnings = append(warnings, advice)
 	}
 	if err == nil {
+		s.keyCheck.failedAtStart.Store(nil)
 		s.logHTTPSCertificate()
 		defs := s.definitions(objdef.ClassQmgr, objdef.ClassChannel)
 		for _, f := range append(choiceFindings(s.keys, defs), usageFindings(s.keys, s.qm.QmgrDef(), defs)...) {
@@ -162,10 +164,9 @@ func loadLoginIssuers(keys *tlsconfig.Keys, dir, file, place string) error {
 }
 
 // loadInto reads the key repository. The advice is about a file that is not used, and an error includes it.
-func (s *security) loadInto(keys *tlsconfig.Keys) (advice string, err error) {
-	place, label := s.qm.KeyRepository()
-	err = keys.Load(place, label, s.channelLabels()...)
-	advice = keys.ConversionAdvice(place)
+func loadInto(keys *tlsconfig.Keys, settings keySettings, channelLabels []string) (advice string, err error) {
+	err = keys.Load(settings.place, settings.label, channelLabels...)
+	advice = keys.ConversionAdvice(settings.place)
 	if advice != "" && err != nil {
 		err = fmt.Errorf("%w; %s", err, advice)
 	}
@@ -173,14 +174,7 @@ func (s *security) loadInto(keys *tlsconfig.Keys) (advice string, err error) {
 }
 
 // channelLabels returns the CERTLABL of each channel that has one.
-func (s *security) channelLabels() (labels []string) {
-	for _, channel := range s.definitions(objdef.ClassChannel) {
-		if label := strings.TrimSpace(channel.Get("CERTLABL")); label != "" {
-			labels = append(labels, label)
-		}
-	}
-	return labels
-}
+func (s *security) channelLabels() []string { return labelsOf(s.definitions(objdef.ClassChannel)) }
 
 func (s *security) watchExpiry(ctx context.Context) error {
 	for {

@@ -23,12 +23,14 @@ type binding struct {
 	node             *node
 	name, prefix     string
 	timeout, threads int
+	policy           *objdef.Def // that those come from, or nil
 	store            *aggr.Store
 }
 
 func (f *flow) bind(n *node) *binding {
 	b := &binding{node: n, name: n.Get("AGGRNAME"), timeout: n.Int("TIMEOUT"), threads: 1}
 	if policy := f.engine.policyOf(b.name); policy != nil {
+		b.policy = policy
 		b.prefix, b.threads = policy.Get("QPREFIX"), int(policy.Int("TMOTHRDS"))
 		b.timeout = objdef.NumAttr(policy, "TIMEOUT", b.timeout)
 	}

@@ -29,6 +29,8 @@ func (p *fakePorts) Start(name, addr string, _ int) (string, error) {
 	return addr, nil
 }
 
+func (p *fakePorts) Move(name, addr string, _ int) (string, error) { return p.Start(name, addr, 0) }
+
 func (p *fakePorts) Stop(name string) error { delete(p.started, name); return nil }
 
 // admin is who gives the commands of the tests.

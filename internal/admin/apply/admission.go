@@ -195,7 +195,7 @@ func (a *admission) addQueueManager() {
 	for _, c := range changes {
 		a.after.connAuth, a.owns[c] = connAuthOf(name, c.target), true
 	}
-	stale := a.AwaitsRefresh("CONNAUTH")
+	stale := a.connAuthIsStale()
 	if stale {
 		a.now.connAuth = connAuthOf(a.manager.Access().ConnAuth().Name, a.manager.Access().LoadedAuthInfo())
 	}

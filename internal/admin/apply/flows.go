@@ -13,10 +13,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// changedFlows returns, by name, one change for each flow that differs in any part.
+// changedFlows returns, by name, one change for each flow that differs in any part, or must be deployed again.
 func (p *planner) changedFlows() map[string]*change {
 	flows := map[string]*change{}
-	for _, c := range slices.Concat(p.byClass[graph.ClassFlow], p.byClass[graph.ClassNode], p.byClass[graph.ClassWire]) {
+	for _, c := range slices.Concat(p.byClass[graph.ClassFlow], p.byClass[graph.ClassNode], p.byClass[graph.ClassWire], p.staleFlows()) {
 		flows[flowOf(c.Key)] = cmp.Or(flows[flowOf(c.Key)], c)
 	}
 	return flows
@@ -49,44 +49,81 @@ func (p *planner) replaceFlows() {
 	changed := p.changedFlows()
 	var names, stopped []string
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
-		if p.FlowRuns(name) || p.asksToStart(name) {
+		switch {
+		case p.FlowRuns(name) && p.restart == RestartNone:
+			p.refuse(changed[name], "flow "+name+" is running, and cannot change without a restart; stop it, or omit --no-restart")
+		case p.FlowRuns(name) || p.asksToStart(name):
 			names = append(names, name)
-		} else {
+		default:
 			stopped = append(stopped, name)
 		}
 	}
 	p.defineFlows(stopped, changed)
+	if p.restart == RestartNone { // outside a deployment, the running flows keep the ESQL and the policies that they have
+		p.defineLibraries()
+		p.inOneDeployment(func() {
+			p.defineFlows(names, changed)
+			p.startFlows(names, changed)
+		})
+		p.deleteLibraries()
+		return
+	}
+	p.inOneDeployment(func() {
+		for _, name := range names {
+			if p.FlowRuns(name) {
+				p.controlFlow("STOP", name, changed[name])
+			}
+		}
+		p.defineLibraries()
+		p.defineFlows(names, changed)
+		p.deleteLibraries()
+		p.startFlows(names, changed)
+	})
+}
+
+// inOneDeployment makes one deployment of the steps that add adds.
+func (p *planner) inOneDeployment(add func()) {
 	first := len(p.steps)
-	control := func(verb, name string, onlyForRunmqsc bool) {
-		s := statement.Statement{Verb: verb, Kind: "FLOW", Name: name, Items: []attr.Item{statement.Option("IGNSTATE", "YES")}}
-		if added := p.add(s, changed[name]); added != nil {
-			added.onlyForRunmqsc = onlyForRunmqsc
-		}
+	add()
+	for _, s := range p.steps[first:] {
+		s.way = deployed
 	}
+}
+
+// controlFlow adds a START or STOP. For a running flow it is only printed: the deployment restarts that flow by itself, unless
+// an operator has stopped it meanwhile.
+func (p *planner) controlFlow(verb, name string, c *change) {
+	s := statement.Statement{Verb: verb, Kind: "FLOW", Name: name, Items: []attr.Item{statement.Option("IGNSTATE", "YES")}}
+	if added := p.add(s, c); added != nil {
+		added.onlyForRunmqsc = verb == "STOP" || p.FlowRuns(name) || !p.asksToStart(name)
+	}
+}
+
+func (p *planner) startFlows(names []string, changed map[string]*change) {
 	for _, name := range names {
-		if p.FlowRuns(name) {
-			control("STOP", name, true)
+		if p.flow(name) != nil {
+			p.controlFlow("START", name, changed[name])
 		}
 	}
-	libraries := slices.Concat(p.byClass[graph.ClassESQL], p.byClass[graph.ClassPolicy])
-	for _, c := range libraries {
+}
+
+func (p *planner) libraries() []*change {
+	return slices.Concat(p.byClass[graph.ClassESQL], p.byClass[graph.ClassPolicy])
+}
+
+func (p *planner) defineLibraries() {
+	for _, c := range p.libraries() {
 		if c.target != nil {
 			p.add(statement.FlowObject(c.target, false), c)
 		}
 	}
-	p.defineFlows(names, changed)
-	for _, c := range libraries {
+}
+
+func (p *planner) deleteLibraries() {
+	for _, c := range p.libraries() {
 		if c.target == nil {
 			p.add(statement.Delete(c.live), c)
 		}
-	}
-	for _, name := range names {
-		if p.flow(name) != nil {
-			control("START", name, !p.asksToStart(name))
-		}
-	}
-	for _, s := range p.steps[first:] {
-		s.way = deployed
 	}
 }
 

@@ -20,6 +20,7 @@ type goal struct {
 	changes    []*change
 	flows      map[qmgr.Key]*objdef.Def // every flow, node and wire afterwards
 	operations []diff.Operation
+	scope
 	// setsConnAuth says that the scripts decide about CONNAUTH or its object, which must then also be in effect.
 	setsConnAuth bool
 	// sparesQueues leaves a queue or subscription that cannot be deleted without a loss, instead of refusing the plan.
@@ -86,6 +87,7 @@ func (s *Service) goalOf(ctx context.Context, id auth.Identity, request Request,
 		}
 	}
 	g := &goal{flows: map[qmgr.Key]*objdef.Def{}, operations: comparison.Operations, setsConnAuth: request.Prune}
+	g.scope = scopeOf(request, comparison)
 	connAuth := qmgr.Key{Class: objdef.ClassAuthinfo, Name: s.manager.QmgrDef().Get("CONNAUTH")}
 	copies := map[objectKey]*objdef.Def{}
 	for i := range comparison.Objects {

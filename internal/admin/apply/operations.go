@@ -1,14 +1,19 @@
 package apply
 
 import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// operate decides about the commands of the scripts that define nothing. None runs on every apply.
+// operate adds the restarts, and decides about the commands of the scripts that define nothing. None runs on every apply.
 func (p *planner) operate() {
+	p.putIntoEffect() // first, because a listener may leave the port that a new one needs
 	changedFlows, created, seen := p.changedFlows(), map[qmgr.Key]bool{}, map[string]bool{}
 	for _, c := range p.changes {
 		created[c.Key] = c.live == nil && c.target != nil
@@ -18,8 +23,8 @@ func (p *planner) operate() {
 		text, k := mqsc.CommandText(c), qmgr.Key{Class: objdef.Class(c.Object), Name: c.Name}
 		switch {
 		case seen[text], c.Object == "FLOW" && c.Verb == "START" && (changedFlows[c.Name] != nil || p.FlowRuns(c.Name)):
-		case c.Verb == "START" && p.isRunning(k):
-		case c.Verb == "START" && (created[k] || p.staysRunning(k)), p.refreshes(c):
+		case c.Verb == "START" && p.isRunning(k), p.refreshes(loadedBy(c)):
+		case c.Verb == "START" && (created[k] || p.staysRunning(k)):
 			p.try(&step{text: text, command: c, place: o.Place})
 		default:
 			p.notRun = append(p.notRun, o.Note)
@@ -42,11 +47,30 @@ func (p *planner) staysRunning(k qmgr.Key) bool {
 	return d != nil && (d.Kind == "LISTENER" || d.Kind == "SERVICE" && d.Get("SERVTYPE") == "SERVER")
 }
 
-// refreshes reports whether a command is a REFRESH SECURITY that the plan's changes call for, or those of a plan that has failed.
-func (p *planner) refreshes(c *attr.Command) bool {
-	if c.Verb != "REFRESH" || c.Object != "SECURITY" {
-		return false
+// loadedBy returns what a REFRESH SECURITY loads: unapplied.Keys or unapplied.ConnAuth. It returns the zero key for other commands.
+func loadedBy(c *attr.Command) qmgr.Key {
+	switch {
+	case c.Verb != "REFRESH" || c.Object != "SECURITY":
+		return qmgr.Key{}
+	case c.Peek("TYPE") == "SSL":
+		return unapplied.Keys
 	}
-	changes := len(p.steps) > 0 && len(p.byClass[objdef.ClassQmgr])+len(p.byClass[objdef.ClassAuthinfo]) > 0
-	return changes || c.Peek("TYPE") == "SSL" && p.AwaitsRefresh("SSL")
+	return unapplied.ConnAuth
+}
+
+// refreshes reports whether a step so far loads the keys or CONNAUTH.
+func (p *planner) refreshes(k qmgr.Key) bool {
+	return k.Class == unapplied.ClassSecurity && slices.ContainsFunc(p.steps, func(s *step) bool { return loadedBy(s.command) == k })
+}
+
+// asksToRefresh returns the first command of the scripts that loads the keys or CONNAUTH.
+func (p *planner) asksToRefresh(k qmgr.Key) (_ diff.Operation, found bool) {
+	if k.Class != unapplied.ClassSecurity {
+		return diff.Operation{}, false
+	}
+	i := slices.IndexFunc(p.operations, func(o diff.Operation) bool { return loadedBy(o.Parsed) == k })
+	if i < 0 {
+		return diff.Operation{}, false
+	}
+	return p.operations[i], true
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
@@ -16,8 +17,10 @@ type Report struct {
 	Plan         []Step        `json:"plan"`
 	Failures     []diff.Note   `json:"failures"`
 	Warnings     []diff.Note   `json:"warnings"`
-	NotRun       []diff.Note   `json:"notRun"` // commands of the files that define nothing
-	Left         []diff.Change `json:"left"`   // differences that the plan leaves
+	NotRun       []diff.Note   `json:"notRun"`      // commands of the files that define nothing
+	Left         []diff.Change `json:"left"`        // differences that the plan leaves
+	NotInEffect  []Unapplied   `json:"notInEffect"` // after the plan
+	DryRun       bool          `json:"dryRun,omitempty"`
 
 	// Instance is set by a Check. It tells running queue managers apart, which names and QMIDs do not do for copies of one image.
 	Instance string `json:"instance,omitempty"`
@@ -29,6 +32,20 @@ type Report struct {
 	Undo        string   `json:"undo,omitempty"`        // the shell command that reverses a run; the caller sets it
 }
 
+// Unapplied is a definition that a plan does not put into effect.
+type Unapplied struct {
+	unapplied.Item
+	// InFiles says that the files define the value that is not in effect. It is false for open instances.
+	InFiles bool `json:"inFiles"`
+}
+
+func (r *Report) unappliedItems() (items []unapplied.Item) {
+	for _, p := range r.NotInEffect {
+		items = append(items, p.Item)
+	}
+	return items
+}
+
 // Step is one command of a plan.
 type Step struct {
 	Command string `json:"command"` // without passwords
@@ -37,7 +54,7 @@ type Step struct {
 
 func newReport(queueManager string) *Report {
 	return &Report{QueueManager: queueManager, Plan: []Step{}, Failures: []diff.Note{}, Warnings: []diff.Note{}, NotRun: []diff.Note{},
-		Left: []diff.Change{}}
+		Left: []diff.Change{}, NotInEffect: []Unapplied{}}
 }
 
 func (r *Report) list(steps []*step) {
@@ -59,12 +76,13 @@ func (r *Report) Done() (n int) {
 	return n
 }
 
-// ExitCode is 10 after a failure, 2 if the plan has commands that have not run, and otherwise 0.
+// ExitCode is 10 after a failure. It is 2 if the plan has commands that have not run, or if a dry run finds that something in the files
+// would not be in effect. Otherwise it is 0.
 func (r *Report) ExitCode() int {
 	switch {
 	case r.Failed():
 		return 10
-	case r.Done() < len(r.Plan):
+	case r.Done() < len(r.Plan), r.DryRun && slices.ContainsFunc(r.NotInEffect, func(p Unapplied) bool { return p.InFiles }):
 		return 2
 	}
 	return 0
@@ -81,6 +99,7 @@ func (r *Report) remarks(failureTitle string) []string {
 			lines = append(lines, "  "+line)
 		}
 	}
+	lines = append(lines, unapplied.Section(r.unappliedItems())...)
 	for _, text := range r.NotRestored {
 		lines = append(lines, "Cannot restore "+text)
 	}
@@ -102,10 +121,18 @@ func (r *Report) Script() string {
 		}
 	}
 	comment(&b, r.remarks("Would fail")...)
-	if r.ExitCode() == 0 && !r.MayBeIncomplete {
-		comment(&b, "Nothing to change.")
+	if !r.Failed() && len(r.Plan) == 0 && !r.MayBeIncomplete {
+		comment(&b, r.withoutPlan())
 	}
 	return b.String()
+}
+
+// withoutPlan is the last line of a report that has no commands.
+func (r *Report) withoutPlan() string {
+	if unapplied.Count(r.unappliedItems()) > 0 {
+		return "No command to run, but not all definitions are in effect."
+	}
+	return "Nothing to change."
 }
 
 func comment(b *strings.Builder, lines ...string) {
@@ -129,7 +156,7 @@ func (r *Report) Text() string {
 		lines = append(append(lines, r.remarks("Failed")...),
 			fmt.Sprintf("Only the commands above have run, %d of %d. Remove the cause, and apply again.", done, len(r.Plan)))
 	case done == 0:
-		lines = append(r.remarks(""), "Nothing to change.")
+		lines = append(r.remarks(""), r.withoutPlan())
 	default:
 		lines = append(append(lines, r.remarks("")...), fmt.Sprintf("Applied. Commands run: %d.", done))
 	}

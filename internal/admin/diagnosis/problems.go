@@ -125,7 +125,8 @@ var problems = []remedy{
 	{"an-application-has-many-connections", names{manyConnected}, nil},
 	{"a-port-is-closed", names{noListener, NotListening}, names{"ListenerCannotBind"}},
 	{"a-certificate-expires", names{ExpiresSoon, NotValid}, names{"CertificateExpiring", "NativeHACertificateExpiring"}},
-	{"a-security-setting-is-not-applied", names{NotInEffect, UsersUnreadable, KeysUnreadable}, nil},
+	{"a-change-is-not-in-effect", names{NotInEffect}, nil},
+	{"a-security-setting-is-not-applied", names{UsersUnreadable, KeysUnreadable}, nil},
 	{"logins-cannot-be-checked", names{RefusesLogins, DirectoryUnavailable}, nil},
 
 	{"a-channel-does-not-run", names{retrying, stopped, paused}, names{"ChannelNotConnecting", "TransmissionQueueStalled"}},

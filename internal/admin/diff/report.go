@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -21,6 +22,8 @@ type Report struct {
 	NotRun       []Note    `json:"notRun"`    // commands that change no definition
 	Discards     []Discard `json:"discards,omitempty"`
 	Consequences []Note    `json:"consequences,omitempty"` // for authority, topics and the other members of a group
+
+	NotInEffect []unapplied.Item `json:"notInEffect,omitempty"` // only for drift
 }
 
 func newReport(queueManager string) *Report {
@@ -92,7 +95,7 @@ func (r *Report) ExitCode() int {
 	switch {
 	case len(r.Failures) > 0:
 		return 10
-	case len(r.Changes) > 0 || len(r.Uncertain) > 0:
+	case len(r.Changes) > 0 || len(r.Uncertain) > 0 || unapplied.Count(r.NotInEffect) > 0:
 		return 2
 	}
 	return 0
@@ -126,11 +129,16 @@ func (r *Report) WriteText(w io.Writer) error {
 			line("%s", text)
 		}
 	}
+	for _, text := range unapplied.Section(r.NotInEffect) {
+		line("%s", text)
+	}
 	switch {
 	case r.ExitCode() == 0 && len(r.Discards) > 0:
 		line("No definition would change, but messages would be discarded.")
 	case r.ExitCode() == 0:
 		line("No differences.")
+	case r.ExitCode() == 2 && len(r.Changes)+len(r.Uncertain) == 0:
+		line("The definitions match, but not all are in effect.")
 	default:
 		line("%d to create, %d to change, %d to delete, %d would fail, %d uncertain.",
 			count[Create], count[Alter], count[Delete], len(r.Failures), len(r.Uncertain))

@@ -32,9 +32,9 @@ func init() {
 		"REFRESH SECURITY": (*Request).refreshSecurity,
 		"REFRESH QMGR":     (*Request).refreshQmgr,
 		"RESET QMGR":       (*Request).resetQmgr,
-		"START LISTENER":   hostedCommand(objdef.ClassListener, (*hosted.Supervisor).StartListener),
+		"START LISTENER":   startOrRestart(objdef.ClassListener, (*hosted.Supervisor).StartListener, (*hosted.Supervisor).RestartListener),
 		"STOP LISTENER":    hostedCommand(objdef.ClassListener, (*hosted.Supervisor).StopListener),
-		"START SERVICE":    hostedCommand(objdef.ClassService, (*hosted.Supervisor).StartService),
+		"START SERVICE":    startOrRestart(objdef.ClassService, (*hosted.Supervisor).StartService, (*hosted.Supervisor).RestartService),
 		"STOP SERVICE":     hostedCommand(objdef.ClassService, (*hosted.Supervisor).StopService),
 		"STOP CONN":        (*Request).stopConnection,
 

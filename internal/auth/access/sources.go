@@ -68,13 +68,19 @@ func ConnAuthOf(d *objdef.Def) auth.ConnAuth {
 
 // ConnAuthObject also returns an object of the wrong type, beside the error.
 func (ctl *Control) ConnAuthObject(name string) (d *objdef.Def, err error) {
-	if d = ctl.host.Def(objdef.ClassAuthinfo, name); d == nil {
-		return nil, fmt.Errorf("CONNAUTH(%s) does not name an AUTHINFO object", name)
+	d = ctl.host.Def(objdef.ClassAuthinfo, name)
+	return d, CheckConnAuthObject(name, d)
+}
+
+// CheckConnAuthObject returns why CONNAUTH cannot name an AUTHINFO object. d is nil if there is no object of that name.
+func CheckConnAuthObject(name string, d *objdef.Def) error {
+	if d == nil {
+		return fmt.Errorf("CONNAUTH(%s) does not name an AUTHINFO object", name)
 	}
 	if t := objdef.Subtype(d.Kind); t != "IDPWOS" && t != "IDPWLDAP" {
-		return d, fmt.Errorf("CONNAUTH(%s) has AUTHTYPE(%s), not IDPWOS or IDPWLDAP", name, t)
+		return fmt.Errorf("CONNAUTH(%s) has AUTHTYPE(%s), not IDPWOS or IDPWLDAP", name, t)
 	}
-	return d, nil
+	return nil
 }
 
 func (ctl *Control) openDirectory(d *objdef.Def) (auth.UserDirectory, error) {

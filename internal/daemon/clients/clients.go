@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
@@ -47,6 +48,7 @@ type Server struct {
 	maxActive, maxChannels int
 	repeats                *obs.Repeats
 	early                  *ports.Early
+	definitions            *unapplied.Clients
 	open                   *openSockets // nil without Options.Breakable
 
 	mu     invariants.Mutex
@@ -66,6 +68,7 @@ type Options struct {
 	Keys      *tlsconfig.Keys
 	Channels  *channel.Engine
 	Early     *ports.Early
+	Clients   *unapplied.Clients // may be nil
 	Config    config.Config
 	Dev       bool // accept plaintext passwords from other machines
 	Breakable bool // remember the sockets for CutSockets
@@ -78,6 +81,7 @@ type Options struct {
 // New creates the server for client channels and local programs.
 func New(o Options) *Server {
 	c := &Server{qm: o.Manager, log: o.Log, clk: o.Clock, keys: o.Keys, channels: o.Channels, early: o.Early, awaitedRule: o.AwaitedRule,
+		definitions:     o.Clients,
 		plainEverywhere: o.Config.PlainPasswords || o.Dev, failOpen: o.Config.FailOpen, protections: o.Config.Enforced(),
 		maxChannels: int(o.Config.MaxChannels), maxActive: int(o.Config.MaxActiveChannels),
 		inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{}}
@@ -185,7 +189,11 @@ func (c *Server) newInstance(p fap.Peer) (*fap.Instance, error) {
 	}
 	i := &fap.Instance{Channel: sc.Name, QMgr: c.qm.Name(), Group: c.qm.QmgrDef().Get("QSGNAME"), QMID: c.qm.ID(), Heartbeat: sc.Heartbeat, MaxMsg: sc.MaxMsg,
 		ShareCnv: sc.ShareCnv, Disconnect: time.Duration(sc.Disconnect) * time.Second, PlainPasswords: c.plainPasswords(p.Addr)}
-	i.Close = func() { c.uncount(i, host) }
+	forget := c.definitions.Add((&unapplied.Catalog{Live: c.qm}).Definition(qmgr.Key{Class: qmgr.ClassChannel, Name: sc.Name}))
+	i.Close = func() {
+		forget()
+		c.uncount(i, host)
+	}
 	c.mu.Lock()
 	c.who[i] = &client{}
 	c.mu.Unlock()

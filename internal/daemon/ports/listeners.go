@@ -61,6 +61,27 @@ func (h *Listeners) Start(name, addr string, backlog int) (string, error) {
 	if l, ok := h.all[name]; ok {
 		return l.Addr().String(), fmt.Errorf("listener %s is already listening on %s", name, l.Addr())
 	}
+	return h.listen(name, addr, backlog)
+}
+
+// Move binds addr for a running listener, and then closes its old port.
+func (h *Listeners) Move(name, addr string, backlog int) (string, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	old, ok := h.all[name]
+	if !ok {
+		return "", fmt.Errorf("listener %s is not listening", name)
+	}
+	bound, err := h.listen(name, addr, backlog)
+	if err == nil {
+		h.log.Info().Str("listener", name).Msgf("listener %s has left %s", name, old.Addr())
+		_ = old.Close() // fails only if it is closed already
+	}
+	return bound, err
+}
+
+// listen binds addr, and makes it the port of a listener. The caller holds h.mu.
+func (h *Listeners) listen(name, addr string, backlog int) (string, error) {
 	l, err := h.act.Listen(addr, backlog)
 	if err != nil {
 		if h.failed[name] != err.Error() {

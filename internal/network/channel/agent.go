@@ -28,7 +28,7 @@ type agent struct {
 	limit         batchLimit
 	blocked       bool        // the last attempt failed on an undeliverable message, which urgent messages can pass
 	draining      atomic.Bool // a receiver has sent its closing status
-	restart       atomic.Bool // START CHANNEL was accepted while the agent was stopping
+	restart       atomic.Bool // a successor is to start when the agent has stopped
 
 	forced         context.Context // ends when the agent must stop at once
 	stopping       context.Context // ends when it must stop after the current batch, or at once
@@ -131,7 +131,10 @@ func (a *agent) keepCalling() {
 
 // attempt calls the partner and runs one session. It never returns nil.
 func (a *agent) attempt(d *definition) error {
-	a.update(func(st *status) { st.connName, st.xmitQ, st.started = d.text("CONNAME"), d.xmitQ, a.e.clk.Now() })
+	a.update(func(st *status) {
+		st.connName, st.xmitQ, st.started = d.text("CONNAME"), d.xmitQ, a.e.clk.Now()
+		st.startedWith, st.calls = d.stored(), true
+	})
 	if err := cmp.Or(d.supported(), a.switchQueue(d), a.e.checkXmitQ(d)); err != nil {
 		return err
 	}

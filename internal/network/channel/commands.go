@@ -91,6 +91,9 @@ func (e *Engine) busy(ch *channel) bool {
 }
 
 func (e *Engine) startCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
+	if r.Restarts() {
+		return e.restartCommand(r, ch, d)
+	}
 	if e.opt.Isolated != nil {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgConflict, d.name, e.opt.Isolated.Error())
 	}

@@ -58,14 +58,14 @@ func (e *Engine) lookup(class objdef.Class, name string) *objdef.Def {
 // storedDefinition returns a message channel other than a cluster sender, or nil.
 func (e *Engine) storedDefinition(name string) *definition {
 	d := e.lookup(objdef.ClassChannel, name)
-	if d == nil {
+	if d == nil || len(callers[chlType(d.Get("CHLTYPE"))]) == 0 {
 		return nil
 	}
-	t := chlType(d.Get("CHLTYPE"))
-	if len(callers[t]) == 0 {
-		return nil
-	}
-	return &definition{name: name, typ: t, attrs: d, xmitQ: strings.TrimSpace(d.Get("XMITQ"))}
+	return definitionOf(d)
+}
+
+func definitionOf(d *objdef.Def) *definition {
+	return &definition{name: d.Name, typ: chlType(d.Get("CHLTYPE")), attrs: d, xmitQ: strings.TrimSpace(d.Get("XMITQ"))}
 }
 
 // definition returns any message channel, or nil.

@@ -162,7 +162,7 @@ func (s *session) tryClaim(ch *channel) (a, old *agent, err error) {
 		return nil, ch.agents[key], nil
 	}
 	a = s.e.newAgentLocked(ch, s.def.typ, key, Binding)
-	a.status.endpoint, a.status.session = s.endpoint, s
+	a.status.endpoint, a.status.session, a.status.startedWith = s.endpoint, s, s.def.stored()
 	return a, nil, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // status is the current status of an agent.
@@ -19,6 +20,9 @@ type status struct {
 	ignored  bool      // by the partner's cluster repository
 	refused  bool      // see Change.Refused
 	session  *session  // nil while not connected; readers use only what negotiation fixed, and the link's counters
+
+	startedWith *objdef.Def // the definition of the latest connection or attempt; nil for a cluster sender
+	calls       bool        // this end has made that
 }
 
 // progress counts what a session has transferred.

@@ -21,6 +21,8 @@ type ListenerHost interface {
 	// Start binds addr (host:port, host may be empty) and returns the address really bound.
 	Start(name, addr string, backlog int) (bound string, err error)
 	Stop(name string) error
+	// Move binds addr for a running listener, and then closes its old port. After an error the old port is still open.
+	Move(name, addr string, backlog int) (bound string, err error)
 }
 
 // ServiceHost runs the programs of SERVICE objects.
@@ -67,7 +69,8 @@ type State struct {
 	mu     invariants.Ranked[invariants.Leaf]
 	status Status
 
-	used atomic.Bool // the service has been started or stopped
+	used  atomic.Bool  // the service has been started or stopped
+	stops atomic.Int64 // counts STOP SERVICE
 }
 
 // Status is a snapshot of a State.
@@ -78,6 +81,8 @@ type Status struct {
 	Started time.Time
 	Failure string // why a listener could not bind, until it does or is stopped
 	BuiltIn bool   // the service runs without a program
+
+	StartedWith *objdef.Def // the definition that the port or the program has
 }
 
 const (

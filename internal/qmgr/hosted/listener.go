@@ -49,28 +49,30 @@ func normalHost(host string) string {
 	return host
 }
 
+// NormalValue gives one spelling to the values of a listener's attribute that have the same effect.
+func NormalValue(keyword, value string) string {
+	switch value = strings.TrimSpace(value); {
+	case keyword == "PORT" && (value == "" || value == "0"):
+		return defaultPort
+	case keyword == "IPADDR":
+		return normalHost(value)
+	}
+	return value
+}
+
 // refuseOtherAddress refuses a START or STOP whose options describe another listener. On z/OS they select the address; here
 // only the definition does.
 func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
-	normal := func(key, value string) string {
-		switch value = strings.TrimSpace(value); {
-		case key == "PORT" && (value == "" || value == "0"):
-			return defaultPort
-		case key == "IPADDR":
-			return normalHost(value)
-		}
-		return value
-	}
 	bound := map[string]string{} // ALTER may have changed the definition since the start
 	if status, active := o.Status(); active {
 		bound["IPADDR"], bound["PORT"], _ = net.SplitHostPort(status.Address)
 	}
 	for _, key := range []string{"TRPTYPE", "PORT", "IPADDR", "LUNAME"} {
 		given := command.ParamOf(c, key)
-		if objdef.Blank(given) || bound[key] != "" && normal(key, given) == normal(key, bound[key]) {
+		if objdef.Blank(given) || bound[key] != "" && NormalValue(key, given) == NormalValue(key, bound[key]) {
 			continue
 		}
-		if own := normal(key, o.Get(key)); !strings.EqualFold(normal(key, given), own) {
+		if own := NormalValue(key, o.Get(key)); !strings.EqualFold(NormalValue(key, given), own) {
 			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, fmt.Sprintf("the listener has %s(%s), not %[1]s(%[3]s); "+
 				"name the listener that has this address (DISPLAY LISTENER(*) PORT IPADDR), or define one", key, own, given))
 		}
@@ -146,8 +148,14 @@ func (s *Supervisor) bind(o Object) error {
 		}
 		return err
 	}
-	o.move(starting, s.Listening(bound))
+	o.move(starting, s.listeningWith(o.Def, bound))
 	return nil
+}
+
+func (s *Supervisor) listeningWith(d *objdef.Def, address string) Status {
+	status := s.Listening(address)
+	status.StartedWith = d
+	return status
 }
 
 // Listening returns the status of a listener that has just bound an address.

@@ -61,6 +61,7 @@ func (s *Supervisor) StopService(c *attr.Command, o Object) *attr.Reply {
 		return stopBuiltIn(c, o)
 	}
 	o.used.Store(true)
+	o.stops.Add(1)
 	switch {
 	case o.Get("SERVTYPE") == "SERVER" && !o.rename(running, stopping):
 		return alreadyThere(c, o, mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle)
@@ -139,7 +140,7 @@ func (s *Supervisor) runService(o Object) error {
 		o.reset()
 		return err
 	}
-	o.move(starting, Status{State: running, PID: pid, Started: s.Clock.Now()}) // unless it has ended already
+	o.move(starting, Status{State: running, PID: pid, Started: s.Clock.Now(), StartedWith: o.Def}) // unless it has ended already
 	return nil
 }
 

@@ -109,6 +109,7 @@ func (s *Socket) Enter() error {
 		return err
 	}
 	s.AtEnd(leave)
+	s.AtEnd(s.set.opt.Clients.Add(s.Def))
 	socketbuffers.Bound(s.nc)
 	return nil
 }

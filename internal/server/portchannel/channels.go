@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/admin/unapplied"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
@@ -30,6 +31,7 @@ type Options struct {
 	Listen      func(addr string, backlog int) (net.Listener, error)
 	Spiller     store.Spiller
 	NoAutoStart bool
+	Clients     *unapplied.Clients // may be nil
 }
 
 // Protocol describes one type of channel.
@@ -86,9 +88,10 @@ type Channel struct {
 
 // port is one run of a channel.
 type port struct {
+	def     *objdef.Def // as it was when the port was bound
 	addr    string
 	started time.Time
-	close   func() // returns when no more connections are accepted
+	close   func() // returns when no more connections are accepted; it may be called again
 }
 
 // New returns a set without running channels.
@@ -207,7 +210,7 @@ func (s *Set) listen(d *objdef.Def) error {
 	done := make(chan struct{})
 	s.locked(func() {
 		ch.unbound, ch.failure = "", nil
-		ch.port = &port{addr: addr, started: s.qm.Clock().Now(), close: func() {
+		ch.port = &port{def: d, addr: addr, started: s.qm.Clock().Now(), close: func() {
 			cancel()
 			l.Close()
 			<-done

@@ -153,6 +153,8 @@ func (s *Set) startCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	switch {
 	case !s.running:
 		return replyTo(r, errors.New(string(Ending)))
+	case r.Restarts():
+		return s.restart(r, d)
 	case p != nil && p.addr == listenAddress(d):
 		return r.Success(d.Name)
 	case p != nil:

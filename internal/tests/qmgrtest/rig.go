@@ -49,6 +49,9 @@ func (p *Ports) Start(name, address string, _ int) (string, error) {
 	return address, nil
 }
 
+// Move records another address.
+func (p *Ports) Move(name, address string, _ int) (string, error) { return p.Start(name, address, 0) }
+
 // Stop forgets a listener.
 func (p *Ports) Stop(name string) error {
 	delete(p.Started, name)

@@ -18,6 +18,7 @@ import (
 
 type applyFlags struct {
 	dryRun, prune, json bool
+	restart, noRestart  bool
 	files               templates
 	dataFlag            string // for the command that undoes the apply
 }
@@ -29,6 +30,7 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 		Example: cli.Examples("qmgrd apply QM1 qm1.mqsc --dry-run", "qmgrd apply '@store*' store.mqsc --prune"),
 		Long: "Compare a running queue manager with its scripts, check the commands that make it match them, and run these.\n" +
 			"It discards no message. A FILE of - is standard input.\n" +
+			"It restarts what runs with other values than the files define, if that interrupts no application, and lists the rest.\n" +
 			"Exit codes: 0 applied or nothing to change, 2 --dry-run has found changes, 10 a command fails, 20 it could not run.",
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -46,6 +48,9 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the plan as MQSC, and change nothing")
 	c.Flags().BoolVar(&f.prune, "prune", false, "also delete or reset what the files do not mention")
+	c.Flags().BoolVar(&f.restart, "restart", false, "also make the restarts that can interrupt applications")
+	c.Flags().BoolVar(&f.noRestart, "no-restart", false, "restart nothing; only list what is not in effect")
+	c.MarkFlagsMutuallyExclusive("restart", "no-restart")
 	c.Flags().BoolVar(&f.json, "json", false, "print the report as JSON")
 	variableFlags(c, &f.files.vars)
 	return c
@@ -80,6 +85,12 @@ func (f *applyFlags) reach(e *cli.Env, dir, qm string) (*applyTarget, error) {
 	}
 	cl, err := cli.Reach(dir, qm)
 	request := apply.Request{Scripts: scripts, Prune: f.prune, ID: rand.Text()[:applyIDLength]}
+	switch {
+	case f.restart:
+		request.Restart = apply.RestartAll
+	case f.noRestart:
+		request.Restart = apply.RestartNone
+	}
 	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s | runmqsc %[1]s", qm+f.dataFlag, request.ID)}, err
 }
 
