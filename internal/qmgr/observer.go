@@ -62,6 +62,7 @@ func (m *Manager) notifyAdded(o *CommitObserver, p putRef) {
 	if head, err := msghead.Decode(rec.Head); readErr != nil || err != nil {
 		o.Missed()
 	} else {
+		head.MD.Expiry = msghead.ExpiryLeft(m.opt.Clock.Now(), head.Expire)
 		o.Added(&head.MD, rec.Body)
 	}
 }
