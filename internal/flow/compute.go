@@ -110,6 +110,9 @@ func newHost(w *worker, n *node, a assembly) *host {
 		Domain: message.Domain, Charsets: message.Charsets{}, Host: h, Interrupted: w.interrupted,
 		Limits: esql.Limits{Steps: f.engine.opt.MaxSteps},
 	}
+	if w.spy != nil {
+		w.spy.Prepare(n.Name, &h.run)
+	}
 	return h
 }
 
@@ -139,6 +142,10 @@ func (h *host) Propagate(p esql.Propagation) error {
 
 // Log implements esql.Host.
 func (h *host) Log(r esql.LogRecord) {
+	if spy := h.worker.flow.engine.opt.Spy; spy != nil {
+		spy.Note(h.worker.flow.graph.Name, h.node.Name, "log", strings.TrimSpace(r.Text+" "+strings.Join(r.Values, ", ")))
+		return
+	}
 	level := zerolog.InfoLevel
 	switch {
 	case r.Kind == esql.LogUserTrace:
@@ -152,11 +159,13 @@ func (h *host) Log(r esql.LogRecord) {
 		Strs("values", r.Values).Msgf("module %s line %d: %s", r.Module, r.Line, r.Text)
 }
 
+var sleepLimitText = "one message cannot SLEEP for more than " + maxSleep.String() + " in total"
+
 // Sleep implements esql.Host.
 func (h *host) Sleep(d time.Duration) error {
 	w := h.worker
 	if d > maxSleep-w.slept {
-		return bip(0, "one message cannot SLEEP for more than %v in total", maxSleep)
+		return bip(0, "%s", sleepLimitText)
 	}
 	w.slept += max(d, 0)
 	w.idle(func(ctx context.Context) { clock.Sleep(ctx, w.flow.clock, d) })

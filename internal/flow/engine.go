@@ -51,6 +51,7 @@ type Options struct {
 	NoAutoStart bool                           // Autostart does nothing (strmqm -ns)
 	Traces      *trace.Hub                     // its Follower finds the context of an input message; may be nil
 	Observer    aggr.Observer                  // may be nil
+	Spy         Spy                            // may be nil
 }
 
 // Engine runs the flows of one queue manager. It is a qmgr.Component.

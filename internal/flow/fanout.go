@@ -76,7 +76,7 @@ func (f *fanOut) newControl(w *worker, a assembly) (*aggr.Control, error) {
 		}
 	}
 	origin := aggr.Origin{Context: w.traceContext, Queue: w.source, Began: w.flow.clock.Now()}
-	control := &aggr.Control{ID: aggr.NewID(), Created: origin.Began.UnixMilli(), Origin: origin}
+	control := &aggr.Control{ID: w.flow.engine.newID(), Created: origin.Began.UnixMilli(), Origin: origin}
 	if seconds > 0 {
 		control.Deadline = control.Created + int64(math.Ceil(seconds*1000))
 	}

@@ -150,6 +150,9 @@ func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
 	w := &worker{flow: f, owner: owner, role: role, number: f.lastThread,
 		session: f.engine.newSession(f.abort, f.graph.Name), side: f.engine.newSession(f.abort, f.graph.Name)}
 	w.holder = f.internalSession()
+	if spy := f.engine.opt.Spy; spy != nil {
+		w.spy = spy.Watch(f.graph.Name, owner.Name)
+	}
 	w.releaseMemory()
 	w.session.user, w.session.waitsFor = f.user, f.waitsFor
 	w.session.tx.AwaitPrepared = w.awaitPrepared
@@ -184,6 +187,12 @@ func (f *flow) logf(level zerolog.Level, n *node, format string, args ...any) {
 
 // logAs is logf with a message identifier, which puts the event in the error log too.
 func (f *flow) logAs(id string, level zerolog.Level, n *node, format string, args ...any) {
+	if spy := f.engine.opt.Spy; spy != nil {
+		if level >= zerolog.WarnLevel {
+			spy.Note(f.graph.Name, n.Name, either(level == zerolog.WarnLevel, "warning", "error"), fmt.Sprintf(format, args...))
+		}
+		return
+	}
 	summarise := func(left int) {
 		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %d similar entries were suppressed", f.title(), n.title(), left)
 	}

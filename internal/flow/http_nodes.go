@@ -59,6 +59,7 @@ func (in *httpInput) serve(w *worker, calls <-chan *call, terminal string) {
 }
 
 func (in *httpInput) process(w *worker, c *call, terminal string) {
+	w.awaitSpy()
 	w.setBusy()
 	defer w.finish()
 	in.flow.messagesIn.Add(1)

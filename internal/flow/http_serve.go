@@ -14,7 +14,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
-	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/httpmsg"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -88,7 +87,7 @@ func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.
 		return httpmsg.Fault(http.StatusBadRequest, "%.200v", err)
 	}
 	c := &call{request, make(chan *httpmsg.Reply, 1)}
-	if c.ID = aggr.NewID(); !e.calls.add(c) {
+	if c.ID = e.newID(); !e.calls.add(c) {
 		return httpmsg.Fault(http.StatusServiceUnavailable, "%d requests are already waiting", maxWaitingRequests)
 	}
 	return in.exchange(r, c)

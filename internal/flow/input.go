@@ -211,6 +211,7 @@ func (r *reader) noteArrival(correlID mqi.ID) {
 // process runs one message and ends its unit of work.
 func (r *reader) process(g *getRequest) {
 	w := r.worker
+	w.awaitSpy()
 	r.flow.messagesIn.Add(1)
 	r.noteArrival(g.MD.CorrelID)
 	r.holdGet(g)

@@ -73,7 +73,8 @@ func (r *reader) giveUp(g *getRequest) error {
 			g.MD.MsgID[:], g.MD.BackoutCount, source, destination)
 		return nil
 	}
-	if now, last := clock.Ticks(r.flow.clock.Now()), r.stuckLogged.Load(); time.Duration(now-last) >= time.Minute && r.stuckLogged.CompareAndSwap(last, now) {
+	now, last := clock.Ticks(r.flow.clock.Now()), r.stuckLogged.Load()
+	if due := last == 0 || time.Duration(now-last) >= time.Minute; due && r.stuckLogged.CompareAndSwap(last, now) {
 		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.MD.MsgID[:], source, err)
 	}
 	r.stuck.Store(true)

@@ -101,6 +101,9 @@ func (a assembly) withException(err error) assembly {
 
 // propagate runs the paths behind an output terminal, depth first.
 func (w *worker) propagate(n *node, terminal string, a assembly) error {
+	if w.spy != nil {
+		defer w.spy.Propagate(n.Name, terminal, n.wired(terminal), Trees{a.root, a.local, a.exceptions, w.environment})()
+	}
 	if !n.wired(terminal) {
 		w.endPath(n, terminal)
 		return nil
@@ -125,6 +128,9 @@ func (w *worker) propagate(n *node, terminal string, a assembly) error {
 
 // visit runs one node. The node's own failure goes to its FAILURE terminal if that is wired.
 func (w *worker) visit(n *node, handle handler, a assembly) error {
+	if w.spy != nil {
+		defer w.spy.Enter(n.Name)()
+	}
 	n.messages.Add(1)
 	w.visits++
 	w.depth++
@@ -171,6 +177,9 @@ func (w *worker) raise(n *node, cause error) error {
 	} else if w.flow.abort.Err() == nil && w.outage != errCongested {
 		n.exceptions.Add(1)
 		w.flow.reportError(n, cause)
+	}
+	if w.spy != nil && w.hasStoppedLoop(cause) {
+		w.spy.Endless(n.Name, cause)
 	}
 	return &exception{node: n, cause: cause}
 }

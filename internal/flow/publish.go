@@ -40,5 +40,8 @@ func (n *node) publish(w *worker, a assembly) error {
 		return w.catchable(2667, err)
 	}
 	w.sent()
+	if w.spy != nil {
+		w.reportPublication(resolved.ResObjectString, m.MD, m.Data)
+	}
 	return w.propagate(n, either(rc == mqi.MQRC_NO_SUBS_MATCHED, "NOMATCH", "OUT"), a)
 }

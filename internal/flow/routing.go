@@ -80,7 +80,9 @@ func newTrace(n *node, found *graph.Findings) (handler, error) {
 		if err != nil {
 			return err
 		}
-		if n.Get("TRDEST") == "LOG" {
+		if spy := w.flow.engine.opt.Spy; spy != nil {
+			spy.Note(w.flow.graph.Name, n.Name, "trace", text)
+		} else if n.Get("TRDEST") == "LOG" {
 			w.flow.log.Info().Str("node", n.Name).Msgf("BIP%d: %s", n.Int("TRNUM"), text)
 		} else if err := w.flow.engine.writeTrace(text); err != nil {
 			w.flow.reportError(n, err) // a trace must not fail the message

@@ -54,6 +54,7 @@ func (f *fanIn) serveTimers(w *worker) {
 
 // own processes an event. If its path fails, the work is backed out and the CATCH path gets a new unit of work.
 func (f *fanIn) own(w *worker, consume event) (*aggr.Outcome, error) {
+	w.awaitSpy()
 	w.setBusy()
 	defer w.finish()
 	outcome := consume(f.in(w.session))

@@ -43,7 +43,10 @@ func (w *worker) Unlock() {
 // waiting stops the clock of MAXTIME until done is called.
 func (w *worker) waiting() (done func()) {
 	left := w.deadline.Sub(w.flow.clock.Now())
-	return func() { w.deadline = w.flow.clock.Now().Add(left) }
+	return func() {
+		w.resume()
+		w.deadline = w.flow.clock.Now().Add(left)
+	}
 }
 
 // idle runs a wait that may have no end of its own. The wait counts towards MAXTIME only while it keeps other messages
@@ -68,6 +71,7 @@ func (w *worker) idle(wait func(context.Context)) {
 	}()
 	wait(ctx)
 	cancel()
+	w.resume()
 	w.deadline = f.clock.Now().Add(<-remaining)
 }
 

@@ -46,6 +46,7 @@ type worker struct {
 	onDeferral func()             // arranges another try of the current result; nil if deferResult cannot be used
 	heldGet    *qmgr.Detached     // see holdGet
 	attempt    attempt
+	spy        Watcher // nil in a queue manager
 
 	invocation
 }
@@ -106,6 +107,9 @@ func (w *worker) setBusy() { w.busySince.Store(new(w.flow.clock.Now())) }
 
 // finish releases what the worker held for a message.
 func (w *worker) finish() {
+	if w.spy != nil {
+		w.spy.Finish()
+	}
 	w.endAttempt()
 	w.releaseMemory()
 	w.invocation, w.lockErr, w.thread.Cost = invocation{}, nil, 0
@@ -154,6 +158,9 @@ func (w *worker) backout(cause error) (counted bool) {
 		w.attempt.uncaught = true
 	}
 	w.session.backout(counted)
+	if w.spy != nil {
+		w.spy.BackedOut()
+	}
 	w.releaseGot()
 	w.sendReplies(false)
 	w.flow.backouts.Add(1)

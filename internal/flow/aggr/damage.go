@@ -85,7 +85,7 @@ func (s *Store) recheck(a *aggregation) {
 // unreadable takes a reply or the control record of an outcome's aggregation out of the index.
 func (a Aggregator) unreadable(o *Outcome, kind Kind) {
 	o.Damaged = true
-	a.tx.onCommit(func() { a.store.Removed(kind, &mqi.MD{Format: recordFormat, CorrelID: o.ID}) })
+	a.tx.OnCommit(func() { a.store.Removed(kind, &mqi.MD{Format: recordFormat, CorrelID: o.ID}) })
 }
 
 // forget drops what unreadable records have left in the index of an aggregation or unknown reply that has ended.

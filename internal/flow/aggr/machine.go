@@ -122,7 +122,7 @@ func (a Aggregator) ReplyLater(reply Reply, hold time.Duration) *Outcome {
 		return a.Reply(reply, hold)
 	}
 	w.completesLater = true
-	a.tx.onCommit(func() {
+	a.tx.OnCommit(func() {
 		a.store.mu.Lock()
 		defer a.store.mu.Unlock()
 		if stored := a.store.aggregations[w.id]; stored != nil {
@@ -234,7 +234,7 @@ func (a Aggregator) adoptUnknown(o *Outcome, request *taken) {
 
 // takeTimer is part of the end of every aggregation and stored unknown reply.
 func (a Aggregator) takeTimer(o *Outcome, id mqi.ID) {
-	a.tx.onCommit(func() { a.store.forget(id) })
+	a.tx.OnCommit(func() { a.store.forget(id) })
 	if timer := a.take(TimeoutQueue, anyID, id); timer != nil {
 		o.Backouts = max(o.Backouts, int(timer.md.BackoutCount))
 	}
@@ -260,7 +260,7 @@ func (a Aggregator) Fire(t *Timer) *Outcome {
 		if t.recheck {
 			o = a.newOutcome()
 			a.complete(o, a.lock(t.id))
-			a.tx.onCommit(func() { t.recheck = false })
+			a.tx.OnCommit(func() { t.recheck = false })
 		} else {
 			o = a.Expire(t.id)
 		}

@@ -24,19 +24,19 @@ type Observer interface {
 
 func (a Aggregator) observeOpen(c *Control) {
 	if observer := a.tx.Observer; observer != nil {
-		a.tx.onCommit(func() { observer.Opened(a.name, c) })
+		a.tx.OnCommit(func() { observer.Opened(a.name, c) })
 	}
 }
 
 func (a Aggregator) observeReply(replyID mqi.ID) {
 	if observer := a.tx.Observer; observer != nil {
 		now := a.store.clock.Now()
-		a.tx.onCommit(func() { observer.Replied(a.name, replyID, now) })
+		a.tx.OnCommit(func() { observer.Replied(a.name, replyID, now) })
 	}
 }
 
 func (a Aggregator) observeEnd(o *Outcome) {
 	if observer := a.tx.Observer; observer != nil {
-		a.tx.onCommit(func() { observer.Ended(o) })
+		a.tx.OnCommit(func() { observer.Ended(o) })
 	}
 }

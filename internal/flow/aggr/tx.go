@@ -110,7 +110,8 @@ func (tx *Tx) End(committed bool) {
 	tx.held, tx.outcomes, tx.corrections, tx.err = nil, nil, nil, nil
 }
 
-func (tx *Tx) onCommit(correct func()) { tx.corrections = append(tx.corrections, correct) }
+// OnCommit arranges a call for when the unit of work has been committed.
+func (tx *Tx) OnCommit(correct func()) { tx.corrections = append(tx.corrections, correct) }
 
 // Fail records an error, which may be nil.
 func (tx *Tx) Fail(err error) {
