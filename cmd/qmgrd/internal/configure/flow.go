@@ -15,8 +15,8 @@ import (
 
 // FlowCommand returns qmgrd flow.
 func FlowCommand(e *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "flow", Short: "check, deploy, import and draw message flows"}
-	c.AddCommand(flowCheckCommand(e), flowDeployCommand(e), flowImportCommand(e), flowDrawCommand(e))
+	c := &cobra.Command{Use: "flow", Short: "check, run, test, deploy, import and draw message flows"}
+	c.AddCommand(flowCheckCommand(e), flowRunCommand(e), flowTestCommand(e), flowDeployCommand(e), flowImportCommand(e), flowDrawCommand(e))
 	return c
 }
 

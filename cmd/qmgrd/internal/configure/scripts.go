@@ -74,6 +74,7 @@ type templates struct {
 	vars  variables.Flags
 	names []string
 	texts map[string][]byte
+	held  map[string][]byte // scripts that are no files, such as the sections of a flow's case
 }
 
 func variableFlags(c *cobra.Command, f *variables.Flags) {
@@ -85,7 +86,12 @@ func (t *templates) read(e *cli.Env, names []string) error {
 	if err := t.vars.Load(); err != nil {
 		return err
 	}
-	files, err := readScripts(e, names, readFile)
+	files, err := readScripts(e, names, func(e *cli.Env, name string, room int) ([]byte, error) {
+		if text, held := t.held[name]; held {
+			return text, nil
+		}
+		return readFile(e, name, room)
+	})
 	t.names, t.texts = names, map[string][]byte{}
 	for _, file := range files {
 		t.texts[file.Name] = file.Text
