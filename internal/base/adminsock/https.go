@@ -59,7 +59,7 @@ func newHTTPS(s Server, silence time.Duration) *Client {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	return &Client{link: &link{Server: s}, http: http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
+		Transport: addressing{qmgr: s.QMgr, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
 			IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: piecewise.Connections,
 			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := dialer.DialContext(ctx, network, address)
@@ -69,7 +69,7 @@ func newHTTPS(s Server, silence time.Duration) *Client {
 				w := watch(conn)
 				LimitSilence(conn.(*net.TCPConn), silence, w.timeOut)
 				return w, nil
-			}}}}
+			}}}}}
 }
 
 // Remote reports whether the client uses an HTTPS port.
@@ -137,7 +137,7 @@ func (c *Client) Greet(ctx context.Context) (qmgr string, err error) {
 		}
 	}
 	if want := c.link.QMgr; want != "" && health.Name != "" && health.Name != want {
-		return "", c.link.failure(ctx, fmt.Errorf("it is queue manager %.48q, not %s", health.Name, want), "")
+		return "", c.link.failure(ctx, &wrongQMgr{found: health.Name, wanted: want}, "")
 	}
 	c.link.greeted.Store(true)
 	return health.Name, nil
@@ -271,7 +271,7 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 		req = streamed(req)
 	}
 	resp, err := client.Do(req)
-	if err != nil && !connected.Load() {
+	if wrong, ok := errors.AsType[*wrongQMgr](err); ok && !wrong.laterPiece || err != nil && !connected.Load() {
 		outcome = ""
 	}
 	if err != nil {

@@ -157,7 +157,7 @@ func New(o Options) *Server {
 	routes := s.guard(s.routes())
 	s.pieces = piecewise.NewServer(routes, o.Clock, exchange.LoggedIn)
 	s.http = &http.Server{
-		Handler:           s.wholeOrInPieces(routes),
+		Handler:           s.onlyIfAddressee(s.wholeOrInPieces(routes)),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
