@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/restriction"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -17,28 +17,6 @@ import (
 
 const restrictionFailed = "this command restricts access, so the queue manager does not start without it; " +
 	"correct or remove it, or run qmgrd start --mqsc-lenient"
-
-// restrictingValues tells, by object and keyword, which values of DEFINE and ALTER restrict access.
-var restrictingValues = map[string]map[string]func(value string) bool{
-	"QMGR": {"CONNAUTH": anyBut(), "CHLAUTH": oneOf("ENABLED"), "CHAD": oneOf("DISABLED"), "CHADEXIT": anyBut(), "SSLKEYR": anyBut(),
-		"SSLCRLNL": anyBut(), "SSLFIPS": oneOf("YES"), "SUITEB": anyBut("NONE"), "CERTVPOL": oneOf("RFC5280")},
-	"AUTHINFO": {"CHCKCLNT": requiresPassword, "CHCKLOCL": requiresPassword, "ADOPTCTX": oneOf("YES"), "SECCOMM": anyBut("NO")},
-	"CHANNEL": {"MCAUSER": anyBut(auth.AdminGroup), "SSLCIPH": anyBut(), "SSLPEER": anyBut(), "SSLCAUTH": oneOf("REQUIRED"),
-		"SCYEXIT": anyBut(), "JAASCFG": anyBut(), "PUTAUT": oneOf("CTX"), "USECLTID": oneOf("NO"), "MAXINST": oneOf("0"),
-		"MAXINSTC": oneOf("0"), "LOCLADDR": anyBut()},
-	"LISTENER": {"IPADDR": anyBut("0.0.0.0", "::")},
-}
-
-var requiresPassword = oneOf(auth.CheckAll, auth.CheckAdmins)
-
-func oneOf(values ...string) func(string) bool {
-	return func(value string) bool { return slices.Contains(values, value) }
-}
-
-// anyBut also excludes a blank value.
-func anyBut(values ...string) func(string) bool {
-	return func(value string) bool { return value != "" && !slices.Contains(values, value) }
-}
 
 // lacksRestriction reports whether a command has failed that would have restricted access to the queue manager qm.
 // exists tells whether the queue manager has an object.
@@ -58,7 +36,8 @@ func restrictsAccess(src *mqsc.Source, qm string, exists func(objdef.Class, stri
 	case "SET CHLAUTH":
 		return chlauthRestricts(c)
 	case "SET AUTHREC":
-		return anyBut("NONE")(command.ParamOf(c, "AUTHRMV")) || command.ParamOf(c, "AUTHADD") == "NONE"
+		removed := command.ParamOf(c, "AUTHRMV")
+		return removed != "" && removed != "NONE" || command.ParamOf(c, "AUTHADD") == "NONE"
 	case "DELETE AUTHREC":
 		return true
 	case "DELETE CHANNEL", "STOP CHANNEL", "DELETE LISTENER", "STOP LISTENER":
@@ -83,10 +62,7 @@ func setsRestriction(c *attr.Command) bool {
 	if command.ParamOf(c, "CHLTYPE") == "CLNTCONN" {
 		return false
 	}
-	return slices.ContainsFunc(c.Params, func(p attr.Param) bool {
-		restricts := restrictingValues[c.Object][p.Key]
-		return restricts != nil && restricts(strings.TrimSpace(p.Val))
-	})
+	return slices.ContainsFunc(c.Params, func(p attr.Param) bool { return restriction.Restricts(c.Object, p.Key, p.Val) })
 }
 
 // chlauthRestricts counts USERSRC(MAP) as a restriction, because without the record the peer keeps a user that may have more authority.
@@ -98,7 +74,7 @@ func chlauthRestricts(c *attr.Command) bool {
 	case command.ParamOf(c, "WARN") == "YES":
 		return false
 	}
-	return command.ParamOf(c, "USERSRC") != "CHANNEL" || requiresPassword(command.ParamOf(c, "CHCKCLNT"))
+	return command.ParamOf(c, "USERSRC") != "CHANNEL" || restriction.RequiresPassword(command.ParamOf(c, "CHCKCLNT"))
 }
 
 // lacksRestriction is the function of that name for the queue manager that is starting.

@@ -32,6 +32,10 @@ func accessOf(n *testnet.Node) map[string]bool {
 			access[address+" as "+n.Attr("DISPLAY CHANNEL(IN)", "MCAUSER")] = true
 		}
 	}
+	if out, _ := n.TryMQSC("DISPLAY CHANNEL(DEVICES) CHLTYPE(MQTT) USECLTID"); strings.Contains(out, "USECLTID(YES)") {
+		rule := n.MQSC("DISPLAY CHLAUTH(DEVICES) MATCH(RUNCHECK) ADDRESS('10.1.0.1') CLNTUSER('c')")
+		access["a device as any user"] = !strings.Contains(rule, "NOACCESS")
+	}
 	maps.DeleteFunc(access, func(_ string, has bool) bool { return !has })
 	return access
 }
@@ -57,6 +61,10 @@ func TestNoCommandOfAPlanOpensAccess(t *testing.T) {
 	testtier.Long(t)
 	rng, n := testnet.Rand(t), start(t)
 	n.MQSC("ALTER QMGR CHLAUTH(ENABLED); DEFINE CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('w')")
+	const closed = "SET CHLAUTH(DEVICES) TYPE(ADDRESSMAP) ADDRESS('*') "
+	n.MQSC("DEFINE CHANNEL(DEVICES) CHLTYPE(MQTT) MCAUSER('d') USECLTID(YES); " + closed + "USERSRC(NOACCESS)")
+	stepThrough(t, n, n.Apply(closed+`ACTION(REMOVE); ALTER CHANNEL(DEVICES) CHLTYPE(MQTT) USECLTID(NO)
+ALTER CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('x')`, apply.DryRun, false))
 	templates := append([]string{"ALTER CHANNEL(IN) CHLTYPE(SVRCONN) MCAUSER('{w|x}')"}, accessTemplates...)
 	commands := 0
 	for range testnet.Rounds(t, 30, 300) {

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/statement"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/auth/restriction"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -40,7 +41,16 @@ type entrance struct {
 	accepts, clients bool
 	user             string
 	tls              string // what it demands; a longer text with the same beginning demands more
+	guards           guards
 }
+
+// guards has a bit for each of guardKeywords that restricts access to a channel.
+type guards uint32
+
+// guardKeywords are the restrictions of a channel that entrance has no field for. LOCLADDR takes effect only when the channel starts.
+var guardKeywords = slices.DeleteFunc(restriction.Keywords("CHANNEL"), func(keyword string) bool {
+	return slices.Contains([]string{"MCAUSER", "SSLCIPH", "SSLPEER", "SSLCAUTH", "LOCLADDR"}, keyword)
+})
 
 // move is one change of the gates.
 type move struct {
@@ -59,6 +69,11 @@ func entranceOf(d *objdef.Def) entrance {
 		return entrance{}
 	}
 	e := entrance{accepts: true, clients: d.Kind == "CHANNEL(SVRCONN)" || objdef.HasOwnPort(objdef.ChlType(d.Kind)), user: d.Get("MCAUSER")}
+	for i, keyword := range guardKeywords {
+		if restriction.Restricts("CHANNEL", keyword, d.Get(keyword)) {
+			e.guards |= 1 << i
+		}
+	}
 	if !objdef.Blank(d.Get("SSLCIPH")) {
 		e.tls = "TLS;"
 		if peer := d.Get("SSLPEER"); !objdef.Blank(peer) {
@@ -80,6 +95,14 @@ func ruleOf(d *objdef.Def) *auth.Rule {
 // passwordChecks are the values of CHCKCLNT, from the weakest.
 var passwordChecks = []string{auth.CheckNone, auth.CheckOptional, auth.CheckAdmins, auth.CheckAll}
 
+// checksMore reports whether new settings check the passwords of more clients, or of more local users and the same clients.
+func checksMore(old, next auth.ConnAuth) bool {
+	rise := func(from, to string) int {
+		return slices.Index(passwordChecks, to) - slices.Index(passwordChecks, from)
+	}
+	return cmp.Or(rise(old.Client, next.Client), rise(old.Local, next.Local)) > 0
+}
+
 // connAuthOf returns the settings of an AUTHINFO object. One that is missing admits nobody without a password.
 func connAuthOf(name string, d *objdef.Def) auth.ConnAuth {
 	switch {
@@ -88,7 +111,7 @@ func connAuthOf(name string, d *objdef.Def) auth.ConnAuth {
 	case d == nil:
 		return auth.ConnAuth{Name: name, Client: auth.CheckAll}
 	}
-	return auth.ConnAuth{Name: name, Client: d.Get("CHCKCLNT"), Adopt: d.Get("ADOPTCTX") == "YES"}
+	return auth.ConnAuth{Name: name, Client: d.Get("CHCKCLNT"), Local: d.Get("CHCKLOCL"), Adopt: d.Get("ADOPTCTX") == "YES"}
 }
 
 func (p *planner) newAdmission() *admission {
@@ -206,7 +229,7 @@ func (a *admission) addQueueManager() {
 	cause := cmp.Or(cmp.Or(changes...), manager)
 	a.pending = append(a.pending, &move{change: cause, profile: "*", keyword: "CONNAUTH",
 		copy:  func(to, from *gates) { to.connAuth = from.connAuth },
-		eager: slices.Index(passwordChecks, a.after.connAuth.Client) > slices.Index(passwordChecks, a.now.connAuth.Client),
+		eager: checksMore(a.now.connAuth, a.after.connAuth),
 		run: func() {
 			for _, c := range changes {
 				a.reach(c, c.target)

@@ -15,15 +15,16 @@ const maxCombinations = 2048
 
 // verdict is what a caller gets. It is zero if the caller is refused.
 type verdict struct {
-	user string
-	tls  string // see entrance
+	user   string
+	tls    string // see entrance
+	guards guards
 }
 
 func (v verdict) admitted() bool { return v.user != "" }
 
 // within reports whether a verdict gives no more than another.
 func (v verdict) within(other verdict) bool {
-	return !v.admitted() || v.user == other.user && strings.HasPrefix(v.tls, other.tls)
+	return !v.admitted() || v.user == other.user && strings.HasPrefix(v.tls, other.tls) && other.guards&^v.guards == 0
 }
 
 // doorOf returns how a channel decides under the present values of g.
@@ -43,7 +44,7 @@ func (a *admission) doorOf(g *gates, channel string) func(auth.Attempt) verdict 
 		}
 		caller.MCAUser = strings.TrimSpace(e.user)
 		if outcome := auth.Admit(&policy, &caller, auth.DirectoryFunc(a.account)); outcome.Refused == auth.StageNone {
-			return verdict{outcome.User, e.tls}
+			return verdict{outcome.User, e.tls, e.guards}
 		}
 		return verdict{}
 	}
