@@ -77,16 +77,18 @@ func shellCompletion(text string) mqsc.Completion {
 // script runs commands, and writes their replies in IBM's layout or as tables.
 func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (res mqsc.Result, err error) {
 	o.Notes = !o.JSON && s.screen() != nil
+	run := func(report io.Writer) (err error) {
+		res, err = s.door.script(ctx, in, report, o, s.f.wait)
+		return err
+	}
 	if !s.f.view.on {
-		return s.door.script(ctx, in, s.out, o, s.f.wait)
+		err = s.variables.Report(s.out, run)
+		return res, err
 	}
 	s.hintTables()
 	tables := &tableWriter{view: &s.f.view, out: s.out, width: s.width()}
 	o.JSON = true
-	err = tables.show(func(replies io.Writer) (err error) {
-		res, err = s.door.script(ctx, in, replies, o, s.f.wait)
-		return err
-	})
+	err = tables.show(func(replies io.Writer) error { return s.variables.Report(replies, run) })
 	if res.Failed += tables.refused; o.Summary && err == nil {
 		mqsc.WriteSummary(s.out, res)
 	}

@@ -60,6 +60,8 @@ type session struct {
 	tablesHint  bool // it has been shown
 	timing      bool
 	unanswered  bool // the last command got no reply
+
+	variables *mqsc.Substitution // of the script that was read last, or nil
 }
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -278,8 +280,13 @@ func (s *session) verify(ctx context.Context) int {
 			return s.interactive(ctx, tt)
 		}
 	}
-	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
-		return verifier{s.f.qmgr}.script(ctx, s.withVariables(in.text), s.out, o, 0)
+	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (res mqsc.Result, err error) {
+		script := s.withVariables(in.text)
+		err = s.variables.Report(s.out, func(report io.Writer) (err error) {
+			res, err = verifier{s.f.qmgr}.script(ctx, script, report, o, 0)
+			return err
+		})
+		return res, err
 	})
 	if err != nil {
 		return s.refuse(err.Error())

@@ -20,7 +20,9 @@ func (s *session) withVariables(script io.Reader) io.Reader {
 			own = c.Vars
 		}
 	}
-	return mqsc.Substitute(script, s.f.vars.With(own))
+	s.variables = &mqsc.Substitution{Values: s.f.vars.With(own), Echo: !s.f.noEcho && !s.f.json && !s.f.view.on,
+		Refused: func(err error) { fmt.Fprintf(s.err, "runmqsc: %v\n", err) }}
+	return s.variables.Script(script)
 }
 
 // withSources replaces the variables, and adds the files that a script names in DEFINE ESQL SRCFILE. file is the script's own, or "".

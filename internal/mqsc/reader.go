@@ -58,13 +58,19 @@ func (r *Reader) Next() (Line, error) {
 		}
 	}
 	line := r.join.add(text, long, last)
-	if len(line.Text) > maxEcho {
-		line.Text = strings.ToValidUTF8(line.Text[:maxEcho], "") + " ..."
-	}
+	line.Text = echoed(line.Text)
 	if r.done && r.join.Pending() {
 		line.Commands = append(line.Commands, r.join.Finish())
 	}
 	return line, nil
+}
+
+// echoed returns as much of a line as a report repeats.
+func echoed(line string) string {
+	if len(line) > maxEcho {
+		return strings.ToValidUTF8(line[:maxEcho], "") + " ..."
+	}
+	return line
 }
 
 func (r *Reader) finish() (Line, error) {

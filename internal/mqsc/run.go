@@ -167,7 +167,7 @@ func echoLine(l *Line, num int) string {
 	if l.Starts {
 		return fmt.Sprintf("%6d : %s\n", num, l.Text)
 	}
-	return "       : " + l.Text + "\n"
+	return echoContinues + l.Text + "\n"
 }
 
 // command parses and starts one command.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -80,7 +81,8 @@ func OneCommand(text string) string {
 }
 
 // Substitute passes a script through, and replaces +NAME+ in its names and values, except in the SOURCE of ESQL. values has the
-// names in upper case, and no control characters. Each command begins on the line where it began.
+// names in upper case, and no control characters. Each command begins on the line where it began. Reading fails at a command in which
+// an empty variable would leave a whole value blank.
 func Substitute(script io.Reader, values map[string]string) io.Reader {
 	if len(values) == 0 {
 		return script
@@ -97,6 +99,7 @@ func Variables(script io.Reader) (map[string]bool, error) {
 
 type substituter struct {
 	seen     map[string]bool // nil unless it is for Variables
+	run      *Substitution   // nil unless the script is run as it is read
 	passages *Passages
 	values   map[string]string
 	out      bytes.Buffer
@@ -107,7 +110,9 @@ func (s *substituter) Read(p []byte) (int, error) {
 	for s.err == nil && (s.out.Len() == 0 || s.out.Len() < len(p) && s.passages.in.Buffered() > maxWritten) { // each read costs a sync
 		var passage Passage
 		if passage, s.err = s.passages.Next(); s.err == nil {
-			s.out.WriteString(s.rewrite(&passage))
+			var text string
+			text, s.err = s.rewrite(&passage)
+			s.out.WriteString(text)
 		}
 	}
 	if s.out.Len() == 0 {
@@ -116,12 +121,23 @@ func (s *substituter) Read(p []byte) (int, error) {
 	return s.out.Read(p)
 }
 
-func (s *substituter) rewrite(p *Passage) string {
+// refusedMark is no keyword, so the queue manager rejects a command that ends with it.
+const refusedMark = " EMPTY_VARIABLE"
+
+func (s *substituter) rewrite(p *Passage) (string, error) {
 	lines, changed := make([]string, strings.Count(strings.TrimSuffix(p.Text, "\n"), "\n")+1), false
 	for _, source := range p.Commands {
-		text := s.command(source.Text)
-		changed = changed || text != source.Text
 		first, _ := source.Place(0)
+		text, err := s.command(source.Text)
+		if err != nil {
+			err = fmt.Errorf("line %d: %w", first, err)
+			if s.run == nil {
+				return "", err
+			}
+			s.run.Refused(err)
+			text = source.Text + refusedMark
+		}
+		changed = changed || text != source.Text
 		line := &lines[min(first-p.Line, len(lines)-1)]
 		if *line != "" {
 			*line += "; "
@@ -129,16 +145,18 @@ func (s *substituter) rewrite(p *Passage) string {
 		*line += OneCommand(text)
 	}
 	if !changed || !p.Intact() {
-		return p.Text
+		return p.Text, nil
 	}
-	return strings.Join(lines, "\n") + "\n"
+	text := strings.Join(lines, "\n") + "\n"
+	s.run.notePassage(text, p.Text)
+	return text, nil
 }
 
-func (s *substituter) command(text string) string {
+func (s *substituter) command(text string) (string, error) {
 	raw, err := scanCommand(text)
 	if err != nil { // the queue manager reports it
 		attr.ReplaceInserts(text, s.value) // so that a syntax error does not make its variables look unused
-		return text
+		return text, nil
 	}
 	var b strings.Builder
 	at := 0
@@ -151,14 +169,31 @@ func (s *substituter) command(text string) string {
 			if value == it.text {
 				continue
 			}
-			if it.quoted || value == "" || strings.ContainsFunc(value, needsQuotes) {
+			if name := s.emptyVariable(it.text); name != "" && strings.TrimSpace(value) == "" {
+				return "", fmt.Errorf("the variable %s is empty, which would leave %s blank; if that is meant, give it as --var '%[1]s= '",
+					name, upper(p.key))
+			}
+			if it.quoted || strings.ContainsFunc(value, needsQuotes) {
 				value = quoteText(value)
+			}
+			if MentionsPassword(p.key) {
+				s.run.notePassword(text[p.pos:it.pos]+value, text[p.pos:it.end])
 			}
 			b.WriteString(text[at:it.pos] + value)
 			at = it.end
 		}
 	}
-	return b.String() + text[at:]
+	return b.String() + text[at:], nil
+}
+
+// emptyVariable returns the first variable of a text whose value is empty, or "".
+func (s *substituter) emptyVariable(text string) string {
+	for _, name := range attr.Inserts(text) {
+		if value, defined := s.values[upper(name)]; defined && value == "" {
+			return name
+		}
+	}
+	return ""
 }
 
 func (s *substituter) value(name string) (string, bool) {

@@ -24,7 +24,8 @@ func TestSubstitute(t *testing.T) {
 		{"DEF SUB(S) TOPICSTR('a/+/V/+/+V+')", "x", "DEF SUB(S) TOPICSTR('a/+/V/+/x')\n"},
 		{"DEF ESQL(+V+) SOURCE('1+V+2')", "E", "DEF ESQL(E) SOURCE('1+V+2')\n"},
 		{"DEF QL(A) DESCR('+V+\nx')\n", "no", "DEF QL(A) DESCR('+V+\nx')\n"},
-		{"DEF QL(A) CLUSTER(+V+)", "", "DEF QL(A) CLUSTER(' ')\n"},
+		{"DEF QL(A) CLUSTER(+V+)", " ", "DEF QL(A) CLUSTER(' ')\n"},
+		{"DEF QL(+V+A) DESCR('a+V+')", "", "DEF QL(A) DESCR('a')\n"},
 	} {
 		if got := substituted(t, c.script, c.value); got != c.want {
 			t.Errorf("%q became %q, not %q", c.script, got, c.want)
@@ -37,7 +38,7 @@ func FuzzSubstitute(f *testing.F) {
 	f.Add("DEF QL(A) +\n DESCR('+V+'); END", "x') REPLACE; DELETE QLOCAL('A")
 	f.Add("DEF QL(+V+) DESCR(+V+)-", "A) PURGE(")
 	f.Fuzz(func(t *testing.T, script, value string) {
-		if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) || len(value) > 100 || len(script) > 300 {
+		if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) || len(value) > 100 || len(script) > 300 {
 			return
 		}
 		_, _ = io.Copy(io.Discard, Substitute(strings.NewReader(script), map[string]string{"V": value})) // it must not panic

@@ -2,11 +2,13 @@
 package variables
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,25 +34,54 @@ func (v Values) Set(name, value string) error {
 	return nil
 }
 
+// assign stores a NAME=VALUE, unless the name already has another value.
 func (v Values) assign(assignment string) error {
 	name, value, found := strings.Cut(assignment, "=")
 	if !found {
 		name = ""
 	}
+	if earlier, repeated := v[strings.ToUpper(name)]; repeated && earlier != value {
+		return fmt.Errorf("%s is given twice, with different values", name)
+	}
 	return v.Set(name, value)
 }
 
+var commentLine = regexp.MustCompile(`^\s*#`)
+
 // parse reads a NAME=VALUE from each line that is not blank or a comment.
 func (v Values) parse(text string) error {
+	if err := textfile.CheckLines(text, commentLine); err != nil {
+		return err
+	}
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		if err := v.assign(line); err != nil {
+		if err := cmp.Or(v.assign(line), checkPlain(line)); err != nil {
 			return fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
 	return nil
+}
+
+var quoted = regexp.MustCompile(`^["'‘“„].*["'’”“]$`)
+
+// checkPlain refuses a line that a shell or a .env file would read differently, because its writer may mean either.
+func checkPlain(line string) error {
+	name, value, _ := strings.Cut(line, "=")
+	first, _ := utf8.DecodeRuneInString(value)
+	var problem string
+	switch {
+	case strings.Contains(value, " #"):
+		problem = `contains " #"; put a comment on a line of its own`
+	case textfile.IsSpace(first):
+		problem = "begins with a blank; remove it"
+	case quoted.MatchString(value):
+		problem = "is in quotes; remove them"
+	default:
+		return nil
+	}
+	return fmt.Errorf("the value of %s %s, or give the value with --var if it is meant that way", name, problem)
 }
 
 func (v Values) readFile(name string) error {
@@ -83,9 +114,11 @@ type Flags struct {
 func (f *Flags) Load() error {
 	f.Assigned, f.FromFiles = Values{}, Values{}
 	for _, name := range f.Files {
-		if err := f.FromFiles.readFile(name); err != nil {
+		ofFile := Values{}
+		if err := ofFile.readFile(name); err != nil {
 			return fmt.Errorf("--var-file %s: %w", name, err)
 		}
+		maps.Copy(f.FromFiles, ofFile) // a later file overrides an earlier one
 	}
 	for _, assignment := range f.Assignments {
 		if err := f.Assigned.assign(assignment); err != nil {

@@ -176,10 +176,18 @@ func TestUnreplacedVariables(t *testing.T) {
 		"SET CHLAUTH(C) TYPE(USERMAP) CLNTUSER('+TYPO+') USERSRC(NOACCESS)",
 		"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('+TYPO+')",
 		"DEFINE QLOCAL(+TYPO+)",
+		"DEFINE QLOCAL(Q) DESCR('+TYPO+')",
+		"DEFINE CHANNEL(C) CHLTYPE(CLNTCONN) CONNAME('127.0.0.1') PASSWORD('+TYPO+')",
+		"DEFINE TOPIC(T) TOPICSTR('price/+TYPO+')",
+		"DEFINE SUB('+TYPO+') TOPICSTR('a') DESTCLAS(MANAGED)",
+		"DEFINE SUB(S) TOPICSTR('a') DESTCLAS(MANAGED) SELECTOR('region = ''+TYPO+''')",
 	} {
 		mustBeRefused(t, n, script, false, "--var TYPO=value")
 	}
-	contains(t, mustApply(t, n, "DEFINE TOPIC(T) TOPICSTR('price/+TYPO+')", false), "+TYPO+ stays in TOPICSTR")
+	contains(t, mustApply(t, n, "DEFINE TOPIC(T) TOPICSTR('price/a+TYPO+')", false), "+TYPO+ stays in TOPICSTR")
+	mustApply(t, n, "DEFINE SERVICE(S) STARTCMD('+MQ_INSTALL_PATH+') STARTARG('+OWN+'); DEFINE ESQL(E) SOURCE('-- +A+')", false)
+	n.MQSC("DEFINE QLOCAL(TEXT) DESCR('+TEXT+'); DEFINE CHANNEL(TEXT) CHLTYPE(SVRCONN) MCAUSER('+TEXT+')")
+	mustApply(t, start(t), export(n), false)
 	if text := mustApply(t, n, "DEFINE SUB(S) TOPICSTR('a/+/b/+/+QMNAME+') DESTCLAS(MANAGED)", false); strings.Contains(text, "Warnings") {
 		t.Error(text)
 	}

@@ -175,6 +175,10 @@ func (s *Service) startUpMentions(ctx context.Context, id auth.Identity) (map[ob
 	if err != nil || len(scripts) == 0 {
 		return nil, err
 	}
+	scripts = slices.Clone(scripts)
+	for i := range scripts {
+		scripts[i].Literal = true
+	}
 	comparison, err := s.diffs.Compare(ctx, id, scripts)
 	if err != nil {
 		return nil, err
