@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rogpeppe/go-internal/txtar"
+	"golang.org/x/tools/txtar"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
@@ -81,7 +81,7 @@ func Parse(data []byte) (*Case, error) {
 		if name == wantSection {
 			c.Want = trimLines(string(content))
 		} else {
-			c.Sections = append(c.Sections, Section{name, content})
+			c.Sections = append(c.Sections, Section{name, append([]byte{}, content...)})
 		}
 	}
 	return c, nil

@@ -46,7 +46,8 @@ func TestUpdateChangesOnlyWant(t *testing.T) {
 
 // FuzzCase takes its input for a case, and for a body that must survive in one.
 func FuzzCase(f *testing.F) {
-	for _, seed := range []string{clean, "", "\n", "a\n\n", "-- want --", "a\n-- b -- \nc", "a\r\nb", "\x00\xFF", "\uFEFFa", "-- a (base64) --\nYQ=="} {
+	for _, seed := range []string{clean, "", "\n", "a\n\n", "-- want --", "a\n-- b -- \nc", "a\r\nb", "\x00\xFF", "\uFEFFa", "-- a (base64) --\nYQ==",
+		"-- a --", "-- --"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
