@@ -52,6 +52,10 @@ func (r *runner) observeQueues() {
 		if o.Queue == nil || strings.HasPrefix(name, "SYSTEM.") && !shown {
 			continue
 		}
+		label := name
+		if s := r.qm.Subscriptions().OwnerOf(name); s != nil { // its queue has another name in every run
+			label = "subscription " + s.Name
+		}
 		var backEnds []int
 		for i, b := range r.BackEnds {
 			if r.localQueue(b.Queue) == o.Queue {
@@ -59,7 +63,7 @@ func (r *runner) observeQueues() {
 			}
 		}
 		o.Queue.Observe(&qmgr.CommitObserver{Removed: func(*mqi.MD) {}, Missed: func() {}, Added: func(md *mqi.MD, body []byte) {
-			r.addMessage(name, *md, body)
+			r.addMessage(label, *md, body)
 			if len(backEnds) > 0 {
 				r.scheduleReply(name, backEnds, *md)
 			}

@@ -118,10 +118,11 @@ func TestBackEndsAnswerInTurn(t *testing.T) {
 
 func TestOnlyCommittedWorkIsShown(t *testing.T) {
 	script := moduleFlow("BLOB", copyMessage) + `ALTER FLOW(F) USERID('app')
+DEFINE SUB(S) TOPICSTR('prices') DESTCLAS(MANAGED)
 DEFINE FNODE(P) FLOW(F) NTYPE(PUBLISH) TOPIC('prices')
 DEFINE FWIRE(F) FROM(M) TO(P)
 `
-	wantInOrder(t, run(t, script, "\xFF\x01"), "0s OUT", "X'FF01'", "0s topic prices", "X'FF01'")
+	wantInOrder(t, run(t, script, "\xFF\x01"), "0s OUT", "X'FF01'", "0s subscription S ", "0s topic prices", "X'FF01'")
 	r := run(t, script+"DEFINE FNODE(T) FLOW(F) NTYPE(THROW) EXCTEXT('no')\nDEFINE FWIRE(F) FROM(M) TO(T)", "a \n")
 	wantInOrder(t, r, "(input)\n0s F T error: ", "no (3 times)\n", "0s BO", "  a \\n\n")
 	if got := r.Transcript(true); strings.Contains(got, "topic") || strings.Contains(got, "0s OUT") {
