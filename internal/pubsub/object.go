@@ -86,9 +86,26 @@ func (t *Tree) SetTopic(name, topicStr string, attrs *Attrs) error {
 	if err := CheckLen(topicStr); err != nil {
 		return err
 	}
-	o := &Topic{Name: name, TopicStr: topicStr, Attrs: *attrs}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.setTopic(&Topic{Name: name, TopicStr: topicStr, Attrs: *attrs})
+}
+
+// ReplaceTopics deletes topic objects and sets others, in one step. Of the old ones only the names count. The caller must ensure that the
+// strings of the new ones are valid, and free after the deletions.
+func (t *Tree) ReplaceTopics(old, next []Topic) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, o := range old {
+		t.deleteTopic(o.Name)
+	}
+	for _, o := range next {
+		_ = t.setTopic(&o) // only a string that is taken would fail
+	}
+}
+
+func (t *Tree) setTopic(o *Topic) error {
+	name, topicStr := o.Name, o.TopicStr
 	old := t.objects[name]
 	if old != nil && old.TopicStr != topicStr {
 		return refuse(RCObjectExists, name, "the topic string of a topic object cannot be changed; delete and define it again")
@@ -117,6 +134,10 @@ func (t *Tree) SetTopic(name, topicStr string, attrs *Attrs) error {
 func (t *Tree) DeleteTopic(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.deleteTopic(name)
+}
+
+func (t *Tree) deleteTopic(name string) {
 	o := t.objects[name]
 	if o == nil {
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/putgate"
 )
 
 // Connections admits, lists and ends the connections of a queue manager.
@@ -25,6 +26,7 @@ type Connections struct {
 	stopping   atomic.Bool // all connections are refused
 
 	clients atomic.Pointer[ClientHost]
+	puts    putgate.Gate
 }
 
 // connID is the unique part of a connection's identifier, which DISPLAY CONN shows as CONN.
@@ -175,10 +177,11 @@ func (cs *Connections) inhibitGets(o *Object) {
 	}
 }
 
-// OpenedVia counts the handles that were opened through an alias or a remote queue.
+// OpenedVia counts the handles that were opened through an alias or a remote queue. An MQPUT1 in progress does not count, because it
+// ends with the definitions that it has resolved.
 func (cs *Connections) OpenedVia(name string) int {
 	isNamed := func(o *Object) bool { return o.Name == name && o.Queue == nil }
-	return len(cs.handles(func(h *handle) bool { return slices.ContainsFunc(h.res.path, isNamed) }))
+	return len(cs.handles(func(h *handle) bool { return !h.forPut1 && slices.ContainsFunc(h.res.path, isNamed) }))
 }
 
 // SetClientHost sets what runs the instances of server-connection channels.

@@ -66,11 +66,12 @@ func (c *Conn) Deliver(by any) error {
 	if len(c.gather.list) == 0 {
 		return nil
 	}
-	if err := c.begin("MQPUT", ""); err != nil {
+	if err := c.beginPut("MQPUT", ""); err != nil {
 		c.gather = gathered{} // the connection has ended meanwhile, and its publisher is told of nothing
+		c.m.conns.puts.Leave(&c.atGate)
 		return err
 	}
-	defer c.verb.Unlock()
+	defer c.endPut()
 	return c.deliverGathered(by)
 }
 

@@ -26,6 +26,7 @@ type handle struct {
 	output  bool
 	excl    bool
 	creator bool // created the temporary dynamic queue
+	forPut1 bool // it lasts for one MQPUT1
 	first   bool // of the MQSUB that made the queue (Object.making)
 
 	topic *topicHandle // MQOPEN of a topic; then queue is nil

@@ -96,7 +96,7 @@ func (c *Conn) grantsPublish(topic string) bool {
 		return c.who.Admin
 	}
 	o := c.put1
-	o.path = c.m.subs.appendTopicPath(o.path[:0], topic)
+	o.path = c.m.subs.appendTopicPath(o.path[:0], topic, nil)
 	for _, name := range o.path {
 		if c.m.access.AuthRecords().Granted("TOPIC", name, c.who.User, c.who.Groups)&auth.Publish != 0 {
 			return true

@@ -109,7 +109,7 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 	var copies []*missed.Copy
 	for _, s := range subs.tree.Match(nil, topic) {
 		cfg := cfgOf(s)
-		if cfg == nil || !getsRetained(s) || !cfg.keepCorrel && !cfg.inbox && cfg.correl != md.CorrelID {
+		if cfg == nil || !getsRetained(s) || !subs.mayOwnCorrel(s, md.CorrelID) {
 			continue
 		}
 		if t, rc := subs.previewDestination(cfg, body); rc == 0 && t.q == q {
@@ -122,6 +122,17 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 		}
 	}
 	return copies
+}
+
+// mayOwnCorrel reports whether a copy with a CorrelId can be for a subscription, or for one that it has replaced under another name.
+func (subs *Subscriptions) mayOwnCorrel(s *pubsub.Sub, correl mqi.ID) bool {
+	cfg := cfgOf(s)
+	if cfg.keepCorrel || cfg.inbox || cfg.correl == correl {
+		return true
+	}
+	const serialAt = 16 // see NewID
+	isSubID := [serialAt]byte(correl[:]) == [serialAt]byte(s.ID[:])
+	return isSubID && hasGeneratedCorrel(s) && subs.m.catalog.BySubID(HexID(correl)) == nil
 }
 
 // topicOfCopy returns "" if the subscription's PSPROP has left the topic out of the properties.

@@ -129,8 +129,15 @@ type SubStop struct {
 	Object, Setting string
 }
 
+func (s *SubStop) Error() string { return s.Object + " is " + s.Setting }
+
 // Stopped returns the setting that prevents a new subscription to a topic string, or nil.
 func (subs *Subscriptions) Stopped(full string, durable bool) *SubStop {
+	return subs.stopped(full, durable, 1)
+}
+
+// stopped is Stopped for a change by which the number of durable subscriptions grows as given.
+func (subs *Subscriptions) stopped(full string, durable bool, growth int) *SubStop {
 	if subs.m.pubsubOff() {
 		return &SubStop{mqi.MQRC_PUBSUB_INHIBITED, "queue manager " + subs.m.opt.Name, "PSMODE(DISABLED)"}
 	}
@@ -152,14 +159,14 @@ func (subs *Subscriptions) Stopped(full string, durable bool) *SubStop {
 	case attrs[pubsub.DURSUB] == "NO":
 		return by(mqi.MQRC_DURABILITY_NOT_ALLOWED, pubsub.DURSUB, "DURSUB(NO)")
 	}
-	if why := subs.noDurableRoom(); why != "" {
+	if why := subs.noDurableRoom(growth); why != "" {
 		return &SubStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why}
 	}
 	return nil
 }
 
-// noDurableRoom returns why no durable subscription can be created, or "".
-func (subs *Subscriptions) noDurableRoom() string {
+// noDurableRoom returns why the number of durable subscriptions cannot grow as given, or "".
+func (subs *Subscriptions) noDurableRoom(growth int) string {
 	o := subs.m.Lookup(ClassQueue, DurableStore)
 	if o == nil || o.Queue == nil {
 		return "missing: DEFINE it"
@@ -167,7 +174,7 @@ func (subs *Subscriptions) noDurableRoom() string {
 	switch cfg := o.Queue.cfg.Load(); {
 	case cfg.putInhibited:
 		return "PUT(DISABLED)"
-	case o.Queue.shownDepth() >= cfg.maxDepth:
+	case o.Queue.shownDepth()+growth > cfg.maxDepth:
 		return "full at MAXDEPTH(" + strconv.Itoa(cfg.maxDepth) + ")"
 	}
 	return ""

@@ -28,6 +28,8 @@ type Subscriptions struct {
 
 	revealing revealing
 	catchUp   catchUp
+
+	lastSwitch atomic.Pointer[predecessors]
 }
 
 // Subscriptions returns the owner of the queue manager's subscriptions.
@@ -182,8 +184,11 @@ func (subs *Subscriptions) renumber(s *pubsub.Sub, d *Def) uint64 {
 	return number
 }
 
-func (subs *Subscriptions) leaveTree(o *Object) {
-	if s := o.sub.Swap(nil); s != nil {
+func (subs *Subscriptions) leaveTree(o *Object) { subs.retire(o.sub.Swap(nil)) }
+
+// retire ends a tree entry that its object no longer has. s may be nil.
+func (subs *Subscriptions) retire(s *pubsub.Sub) {
+	if s != nil {
 		subs.withdraw(s)
 		cfgOf(s).countAssured(-1)
 	}

@@ -66,12 +66,21 @@ func (subs *Subscriptions) topicApplied(old, next *Def) {
 }
 
 // TopicPath returns the topic objects whose authority records apply to a topic string, from the nearest up to the root.
-func (subs *Subscriptions) TopicPath(topic string) []string { return subs.appendTopicPath(nil, topic) }
+func (subs *Subscriptions) TopicPath(topic string) []string { return subs.TopicPathWith(topic, nil) }
 
-func (subs *Subscriptions) appendTopicPath(names []string, topic string) []string {
+// TopicPathWith is TopicPath as if some topic strings had other objects. changed has their names, or "" for none.
+func (subs *Subscriptions) TopicPathWith(topic string, changed map[string]string) []string {
+	return subs.appendTopicPath(nil, topic, changed)
+}
+
+func (subs *Subscriptions) appendTopicPath(names []string, topic string, changed map[string]string) []string {
 	for topic != "" {
-		if o := subs.m.catalog.ByTopic(topic); o != nil && o.Def() != nil {
-			names = append(names, o.Name)
+		name, isChanged := changed[topic]
+		if o := subs.m.catalog.ByTopic(topic); !isChanged && o != nil && o.Def() != nil {
+			name = o.Name
+		}
+		if name != "" {
+			names = append(names, name)
 			if topic == pubsub.AdminTopic { // it inherits no authority
 				return names
 			}

@@ -356,6 +356,9 @@ func (c *Catalog[O]) defineLocked(o O, d *objdef.Def, queueID store.QID) {
 			c.byManaged[queue] = o
 		}
 	case e.Class == objdef.ClassTopic && d.Get("TOPICSTR") != "":
+		if old != nil { // see Change.Create
+			deleteIf(c.byTopic, old.Get("TOPICSTR"), o)
+		}
 		c.byTopic[d.Get("TOPICSTR")] = o
 	case queueID != 0 && e.queueID == 0:
 		c.host.AttachQueue(o, queueID) // first, so that after a panic the next change attaches a queue

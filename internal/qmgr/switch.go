@@ -1,0 +1,260 @@
+package qmgr
+
+import (
+	"context"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/putgate"
+)
+
+// A switch changes topic objects and subscriptions in one transaction. Puts pause from just before the topic tree changes until the
+// transaction is durable, or has been taken back. So each publication meets the old definitions or the new ones, and a switch that fails
+// or is killed has routed no publication. The queue manager's own messages do not pause; for them, the subscriptions trade places under
+// one lock of the tree.
+
+// Replacement is what a switch does to one topic object or subscription.
+type Replacement struct {
+	Object *Object // latched
+	Def    *Def    // nil deletes the object
+	// Anew says that the object is created, after deleting any that has its name. Otherwise Def alters it.
+	Anew bool
+
+	// The following concern a subscription.
+	Topic         string  // the full topic string of a new one
+	Queue         *Object // its present managed queue, latched; may be nil
+	RestartExpiry bool    // see Subscriptions.Alter
+}
+
+func (r *Replacement) leaves() bool { return r.Object.Def() != nil && (r.Def == nil || r.Anew) }
+func (r *Replacement) comes() bool  { return r.Def != nil && r.Anew }
+
+// KeepsQueue reports whether a subscription that is defined again keeps its managed queue. Either definition may be nil.
+func KeepsQueue(old, next *Def) bool {
+	return old != nil && next != nil && objdef.ManagedQueue(old) != "" && next.Get("DESTCLAS") == "MANAGED"
+}
+
+// switching is a switch that is being added to its change.
+type switching struct {
+	*creation
+	topics, altered, leaving, coming []*Replacement
+}
+
+// Switch adds replacements to a change, and begins the pause, which the change ends. The caller has claimed the strings of new topic
+// objects. After an error the caller must end the change; refused is the replacement that has caused the error, or nil.
+//
+// The error is a *SubStop, a DiscardLimitError, an error of the pause, or one of those of Create.
+func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *putgate.Pause, list []*Replacement) (
+	refused *Replacement, err error) {
+	w := &switching{creation: subs.begin(change)}
+	w.sort(list)
+	change.OnAbort(pause.End) // added first, so it runs last
+	change.OnAbort(func() { subs.m.leftover(&w.work) })
+	w.recordTopics()
+	for _, r := range w.altered {
+		if err := subs.Alter(change, r.Object, r.Def, r.RestartExpiry); err != nil {
+			return r, subError(r.Def.Name, pubsubRC(err), err)
+		}
+	}
+	change.OnCommit(pause.End) // the later steps of the commit do not affect where a publication goes
+	for _, r := range w.leaving {
+		if r.Def == nil {
+			change.Drop(r.Object)
+		}
+	}
+	entries := make([]*pubsub.Sub, len(w.coming))
+	for i, r := range w.coming {
+		if entries[i], err = w.prepare(r); err != nil {
+			return r, err
+		}
+	}
+	before := subs.predecessorsOf(w.leaving)
+
+	if err := pause.Begin(ctx); err != nil {
+		return nil, err
+	}
+	if refused, err = w.dropManagedQueues(ctx); err != nil {
+		return refused, err
+	}
+	change.OnAbort(w.moveTopics())
+	if refused, err = w.admit(ctx, entries); err != nil {
+		return refused, err
+	}
+	return w.exchange(entries, before)
+}
+
+func (w *switching) sort(list []*Replacement) {
+	for _, r := range list {
+		switch {
+		case r.Object.Class == ClassTopic:
+			w.topics = append(w.topics, r)
+			continue
+		case r.comes():
+			w.coming = append(w.coming, r)
+		case r.Def != nil:
+			w.altered = append(w.altered, r)
+		}
+		if r.leaves() {
+			w.leaving = append(w.leaving, r)
+		}
+	}
+}
+
+// recordTopics adds the topic objects to the change. Deletions come last, so that a renamed object's string always has authority records.
+func (w *switching) recordTopics() {
+	for _, r := range w.topics {
+		if r.comes() {
+			w.change.Create(r.Object, r.Def)
+		} else if r.Def != nil {
+			w.change.Put(r.Object, r.Def)
+		}
+	}
+	for _, r := range w.topics {
+		if r.Def == nil {
+			w.change.Drop(r.Object)
+		}
+	}
+}
+
+// moveTopics gives the tree the new topic objects ahead of the commit, because the new subscriptions depend on them.
+func (w *switching) moveTopics() (revert func()) {
+	var old, next []pubsub.Topic
+	for _, r := range w.topics {
+		old, next = appendTreeTopic(old, r.Object.Def()), appendTreeTopic(next, r.Def)
+	}
+	w.subs.tree.ReplaceTopics(old, next)
+	return func() {
+		w.subs.tree.ReplaceTopics(next, old)
+		w.subs.announceTopics()
+	}
+}
+
+func appendTreeTopic(list []pubsub.Topic, d *Def) []pubsub.Topic {
+	if d == nil {
+		return list
+	}
+	return append(list, pubsub.Topic{Name: d.Name, TopicStr: d.Get("TOPICSTR"), Attrs: topicAttrs(d)})
+}
+
+// dropManagedQueues deletes the managed queues that no subscription keeps. It needs the pause, so that the count of their messages holds.
+func (w *switching) dropManagedQueues(ctx context.Context) (*Replacement, error) {
+	for _, r := range w.leaving {
+		if r.Queue == nil || r.Queue.Queue == nil || KeepsQueue(r.Object.Def(), r.Def) {
+			continue
+		}
+		if err := DiscardLimitOf(ctx).Check(r.Queue.Queue.depth()); err != nil {
+			return r, err
+		}
+		w.change.Drop(r.Queue)
+	}
+	return nil, nil
+}
+
+// prepare completes the definition of a new subscription, and returns its entry for the tree. One that takes the name of another
+// also keeps its SUBID, its generated DESTCORL and its managed queue.
+func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
+	d, old := r.Def, r.Object.Def()
+	d.SetSubExtra(objdef.SubExtra{Topic: r.Topic, Expires: w.subs.expiryOf(d)})
+	if old != nil {
+		if d.Get("DESTCORL") == d.Get("SUBID") {
+			d.Set("DESTCORL", old.Get("SUBID"))
+		}
+		d.Set("SUBID", old.Get("SUBID"))
+	}
+	if KeepsQueue(old, d) {
+		d.Set("DEST", old.Get("DEST"))
+		d.Set("DESTQMGR", old.Get("DESTQMGR"))
+	}
+	s, err := w.subs.treeEntry(r.Object, d)
+	if err != nil {
+		return nil, subError(d.Name, pubsubRC(err), err)
+	}
+	s.By = addedBy(nil, s)
+	if getsRetained(s) {
+		s.Owner.(*subState).start.Store(newSubStart(nil))
+	}
+	return s, nil
+}
+
+// admit checks the new subscriptions against the new topic objects, and creates the managed queues from the models that those name.
+func (w *switching) admit(ctx context.Context, entries []*pubsub.Sub) (*Replacement, error) {
+	growth := len(w.coming)
+	for _, r := range w.leaving {
+		if s := r.Object.sub.Load(); s != nil && s.Durable {
+			growth--
+		}
+	}
+	for i, r := range w.coming {
+		if stop := w.subs.stopped(r.Topic, true, growth); stop != nil {
+			return r, stop
+		}
+		if r.Def.Get("DESTCLAS") != "MANAGED" || KeepsQueue(r.Object.Def(), r.Def) {
+			continue
+		}
+		if _, err := w.addManagedQueue(ctx, r.Def, r.Topic); err != nil {
+			return r, err
+		}
+		entries[i].Owner.(*subState).cfg.Store(w.subs.parseConfig(r.Def))
+	}
+	return nil, nil
+}
+
+// exchange replaces the subscriptions in the tree, and gives the new ones their retained publications.
+func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Replacement, error) {
+	subs := w.subs
+	var old []*pubsub.Sub
+	for _, r := range w.leaving {
+		if s := r.Object.sub.Load(); s != nil { // otherwise the start could not load it
+			old = append(old, s)
+		}
+	}
+	before.noteBehind()
+	var refused int
+	upTo, err := subs.retain.Subscribe(func(newest uint64) (_ uint64, err error) {
+		w.number(entries, newest)
+		before.after, before.upTo = newest, youngestOf(entries)
+		subs.lastSwitch.Store(before)
+		refused, err = subs.tree.Exchange(old, entries)
+		return before.upTo, err
+	})
+	if err != nil {
+		return w.coming[refused], subError(w.coming[refused].Def.Name, pubsubRC(err), err)
+	}
+	for i, r := range w.coming {
+		startOf(entries[i]).entered(upTo)
+		w.endStartWithChange(entries[i])
+		replaced := r.Object.sub.Swap(entries[i])
+		w.change.OnAbort(func() { subs.retire(r.Object.sub.Swap(replaced)) })
+		w.change.OnCommit(func() { subs.retire(replaced) }) // after all announcements, so that a pattern in both sets keeps its proxies
+	}
+	w.change.OnAbort(func() { subs.tree.Revert(old, entries) })
+	for i, r := range w.coming {
+		before.passOnMissed(entries[i])
+		if err := w.complete(r.Object, r.Def, nil, upTo); err != nil {
+			w.announceRest(entries[i+1:])
+			return r, err
+		}
+	}
+	return nil, nil
+}
+
+// number gives the new subscriptions numbers above newest; see subState.born.
+func (w *switching) number(entries []*pubsub.Sub, newest uint64) {
+	for i, s := range entries {
+		r, state := w.coming[i], s.Owner.(*subState)
+		state.born, _ = subSerial(r.Def)
+		switch {
+		case r.Object.Def() != nil: // it keeps the old SUBID
+			state.born = w.subs.serial.Add(1)
+		case state.born <= newest:
+			state.born = w.subs.renumber(s, r.Def)
+		}
+	}
+}
+
+// announceRest reports the subscriptions that a failed switch has not reached, because the abort withdraws each of them.
+func (w *switching) announceRest(entries []*pubsub.Sub) {
+	for _, s := range entries {
+		w.subs.announce(&w.work, s) // a refusal changes nothing, because the switch has failed
+	}
+}
