@@ -199,9 +199,10 @@ func TestSubscriptionFollowsItsTopic(t *testing.T) {
 	moved := strings.Replace(old, "old", "new", 1)
 	n.MQSC("%s", old)
 	n.Put(n.Attr("DISPLAY SUB(S)", "DEST"), "kept")
-	mustBeRefused(t, n, moved, false, "it would discard messages (1)")
-	n.Drain(n.Attr("DISPLAY SUB(S)", "DEST"))
 	mustApply(t, n, moved, false)
+	if got := n.Drain(n.Attr("DISPLAY SUB(S)", "DEST")); len(got) != 1 {
+		t.Errorf("the managed queue has %q", got)
+	}
 	contains(t, n.MQSC("DISPLAY TPSTATUS('new') SUBCOUNT"), "SUBCOUNT(1)")
 	n.MQSC("%s", n.Undo(apply.UndoRequest{Apply: "test"}).Script())
 	contains(t, n.MQSC("DISPLAY TPSTATUS('old') SUBCOUNT"), "SUBCOUNT(1)")

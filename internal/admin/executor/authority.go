@@ -48,7 +48,7 @@ func (x *Request) needs(rule access.Rule) []access.Need {
 	if like := command.ParamOf(c, "LIKE"); !objdef.Blank(like) {
 		list = append(list, access.Need{Type: t, Name: like, Auth: auth.Display})
 	}
-	if x.m.Lookup(class, c.Name) != nil {
+	if _, deleted := x.switching.pending(qmgr.Key{Class: class, Name: c.Name}); !deleted && x.m.Lookup(class, c.Name) != nil {
 		list = append(list, access.Need{Type: t, Name: c.Name, Auth: auth.Change})
 	}
 	return list
@@ -247,7 +247,7 @@ func (x *Request) lacking(n *access.Need) (lacks auth.Auth, by []string) {
 		return x.missing(n)
 	}
 	x.awaitEarlier(objdef.ClassTopic, "*")
-	for _, name := range x.m.Subscriptions().TopicPath(n.Topic) {
+	for _, name := range x.topicPath(n.Topic) {
 		n.Name = name
 		l, b := x.ungranted(&x.id, n)
 		if l == 0 {

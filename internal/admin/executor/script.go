@@ -141,7 +141,7 @@ func (s *Script) admit(x *Request) error {
 		}
 	}
 	x.alone = !x.mayOverlap() // the earlier command may have been ALTER QMGR
-	own := qmgr.Key{Class: objdef.ClassOf(x.c.Kind), Name: x.c.Name}
+	own := x.ownKey()
 	if x.c.Object == "CHANNEL" { // without a type, the name can also be a client-connection channel's
 		return s.awaitChanges(x.ctx, own, qmgr.Key{Class: objdef.ClassClntconn, Name: x.c.Name})
 	}

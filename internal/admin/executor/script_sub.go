@@ -56,6 +56,9 @@ func (s *Script) inFlight(k qmgr.Key) (*Request, qmgr.Transition) {
 // expected returns the definition that the earlier commands leave, or nil. It waits for a deletion, and for a creation unless the
 // command defines a new subscription. If an alteration fails, the object still exists, but with other attributes.
 func (x *Request) expected(class objdef.Class, name string) *objdef.Def {
+	if d, changed := x.switching.pending(qmgr.Key{Class: class, Name: name}); changed {
+		return d
+	}
 	switch earlier, t := x.script.inFlight(qmgr.Key{Class: class, Name: name}); {
 	case earlier == nil, t.New == nil:
 	case t.Old != nil:

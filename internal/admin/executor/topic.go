@@ -51,15 +51,26 @@ func (x *Request) putTopic(o *qmgr.Object, old, d *objdef.Def) *attr.Reply {
 				return r
 			}
 		}
-		owner, err := x.change.ClaimTopic(x.ctx, o, topic)
-		switch {
-		case err != nil:
-			return command.Interrupted(err)
-		case owner != nil:
-			return command.Failed(mqi.MQRCCF_TOPICSTR_ALREADY_EXISTS, command.MsgTopicStrTaken, topic, owner.Name)
+		if r := x.claimTopic(o, topic); r != nil {
+			return r
 		}
 	}
 	x.change.Put(o, d)
+	return nil
+}
+
+// claimTopic reserves a topic string for a latched topic object, or refuses the command.
+func (x *Request) claimTopic(o *qmgr.Object, topic string) *attr.Reply {
+	if topic == "" {
+		return nil
+	}
+	owner, err := x.change.ClaimTopic(x.ctx, o, topic)
+	switch {
+	case err != nil:
+		return command.Interrupted(err)
+	case owner != nil:
+		return command.Failed(mqi.MQRCCF_TOPICSTR_ALREADY_EXISTS, command.MsgTopicStrTaken, topic, owner.Name)
+	}
 	return nil
 }
 

@@ -2,7 +2,6 @@ package configure
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"strings"
@@ -76,22 +75,20 @@ type applyTarget struct {
 	undo    string // the command
 }
 
-const applyIDLength = 10
-
 func (f *applyFlags) reach(e *cli.Env, dir, qm string) (*applyTarget, error) {
 	scripts, err := f.files.scriptsFor(e, qm)
 	if err != nil {
 		return nil, err
 	}
 	cl, err := cli.Reach(dir, qm)
-	request := apply.Request{Scripts: scripts, Prune: f.prune, ID: rand.Text()[:applyIDLength]}
+	request := apply.Request{Scripts: scripts, Prune: f.prune, ID: apply.NewID()}
 	switch {
 	case f.restart:
 		request.Restart = apply.RestartAll
 	case f.noRestart:
 		request.Restart = apply.RestartNone
 	}
-	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s | runmqsc %[1]s", qm+f.dataFlag, request.ID)}, err
+	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s --run", qm+f.dataFlag, request.ID)}, err
 }
 
 func (t *applyTarget) send(e *cli.Env, mode apply.Mode) (*apply.Report, error) {

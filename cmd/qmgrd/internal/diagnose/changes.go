@@ -21,10 +21,11 @@ import (
 // ChangesCommand returns qmgrd changes.
 func ChangesCommand(e *cli.Env) *cobra.Command {
 	var since, applyID string
-	var asJSON, undo bool
+	var asJSON, undo, run bool
 	var q changelog.Query
 	c := &cobra.Command{Use: "changes QM [OBJECT]", Short: "show who changed definitions or discarded messages",
-		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json", "qmgrd changes QM1 --since 1h --undo"),
+		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json",
+			"qmgrd changes QM1 --since 1h --undo", "qmgrd changes QM1 --since 1h --undo --run"),
 		Long: "Show the change log, oldest entry first. The queue manager need not be running.\n" +
 			"OBJECT is the name of an object or user, or the profile of a record. It may end in *.",
 		Args: cobra.RangeArgs(1, 2),
@@ -42,7 +43,9 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 			}
 			switch {
 			case undo:
-				return printUndo(e, dir, args[0], apply.UndoRequest{Since: q.Since, Apply: applyID, Object: q.Object}, asJSON)
+				return undoChanges(e, dir, args[0], apply.UndoRequest{Since: q.Since, Apply: applyID, Object: q.Object, Run: run}, asJSON)
+			case run:
+				return errors.New("--run needs --undo")
 			case applyID != "":
 				return errors.New("--apply needs --undo")
 			}
@@ -56,12 +59,14 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 	c.Flags().IntVar(&q.Limit, "limit", 1000, "show the newest `N` changes")
 	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each change")
 	c.Flags().BoolVar(&undo, "undo", false, "print the MQSC that reverses the changes; the queue manager must be running")
+	c.Flags().BoolVar(&run, "run", false, "with --undo, run the commands as qmgrd apply does, so that no message is lost")
 	c.Flags().StringVar(&applyID, "apply", "", "with --undo, only the changes of the apply that has printed this `id`")
 	c.MarkFlagsMutuallyExclusive("undo", "limit")
 	return c
 }
 
-func printUndo(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJSON bool) error {
+// undoChanges prints or runs an undo.
+func undoChanges(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJSON bool) error {
 	if request.Since.IsZero() && request.Apply == "" {
 		return errors.New("--undo needs --since or --apply")
 	}
@@ -69,14 +74,22 @@ func printUndo(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJSON
 	if err != nil {
 		return err
 	}
+	request.ID = apply.NewID()
 	report, err := cl.Undo(e.Ctx, request)
 	switch {
+	case request.Run && cli.Interrupted(err):
+		return cli.WithCode(cli.ExitNothing, fmt.Errorf("%w; a part of the undo may have run; run the command again to finish it", err))
 	case err != nil:
 		return cli.WithCode(cli.ExitNothing, err)
 	case asJSON:
 		err = e.PrintJSON(report, "")
+	case request.Run:
+		_, err = io.WriteString(e.Stdout, report.Text())
 	default:
 		err = e.PrintScript(strings.NewReader(report.Script()))
+	}
+	if err == nil && report.Failed() && request.Run {
+		return cli.WithCode(cli.ExitRefused, errors.New("a command of the undo was refused"))
 	}
 	if err == nil && report.Failed() {
 		return cli.WithCode(cli.ExitRefused, errors.New("a command of the undo would fail, so all are comments"))

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -38,9 +39,16 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	return report, orOlderRelease(err, unknownPath)
 }
 
-// Undo plans the commands that reverse recorded changes.
+// Undo plans the commands that reverse recorded changes, and runs them if the request asks for that.
 func (c *Client) Undo(ctx context.Context, request apply.UndoRequest) (*apply.Report, error) {
-	report, err := inquire[*apply.Report](ctx, c, UndoPath, request)
+	send := inquire[*apply.Report]
+	if request.Run {
+		send = postJSON[*apply.Report]
+	}
+	report, err := send(ctx, c, UndoPath, request)
+	if err == nil && request.Run && !report.Failed() && report.Done() < len(report.Plan) {
+		return nil, errors.New("the queue manager's release can only print an undo; leave out --run, and pass the output to runmqsc")
+	}
 	return report, orOlderRelease(err, unknownPath)
 }
 
