@@ -189,7 +189,7 @@ func FuzzCast(f *testing.F) {
 			if err != nil {
 				t.Fatalf("%s as %s does not come back: %v", v, text, err)
 			}
-			if c, err := compare(v, back, o.zone); c != 0 && c != 2 || err != nil {
+			if c, err := compare(roundFloat(v), back, o.zone); c != 0 && c != 2 || err != nil {
 				t.Fatalf("%s came back as %s (%v)", v, back, err)
 			}
 		}

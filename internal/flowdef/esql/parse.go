@@ -460,7 +460,7 @@ func (p *parser) define(name string, at Pos, t declType) *variableRef {
 func (p *parser) declType() declType {
 	t := declType{}
 	switch p.t.word {
-	case "BOOLEAN":
+	case "BOOLEAN", "BOOL":
 		t.kind = Boolean
 	case "INTEGER", "INT":
 		t.kind = Integer

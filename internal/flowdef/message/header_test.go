@@ -111,3 +111,10 @@ func FuzzParse(f *testing.F) {
 		readAndPassOn(t, true, data)
 	})
 }
+
+func TestBodyInAnUnsupportedDomainIsNotNull(t *testing.T) {
+	m := withFolders(t, "<mcd><Msd>mrm</Msd></mcd>")
+	m.Domain = "BLOB"
+	expect(t, m, "SET Out.r = InputBody.order.id;", "!the MRM domain is not supported")
+	expect(t, m, "SET Out.r = InputBody.BLOB IS NULL;", "<r>false</r>")
+}
