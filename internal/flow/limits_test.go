@@ -49,7 +49,7 @@ func TestMemory(t *testing.T) {
 		for _, statements := range []string{
 			changeOneField,
 			"DECLARE s CHAR 'x'; LOOP SET s = s || s; END LOOP;",
-			"DECLARE r REFERENCE TO Environment; CREATE FIELD Environment.a AS r; DELETE FIELD r; LOOP CREATE LASTCHILD OF r VALUE SPACE(999); END LOOP;",
+			"DECLARE r REFERENCE TO Environment; CREATE FIELD Environment.a AS r; SET r = NULL; LOOP CREATE LASTCHILD OF r VALUE SPACE(999); END LOOP;",
 			"SET Environment.b = CAST(ASBITSTREAM(InputBody) AS BIT);",
 			"SET OutputRoot.XMLNSC.a = REPLICATE('&', 1000000); SET Environment.b = ASBITSTREAM(OutputRoot.XMLNSC);",
 		} {
