@@ -152,6 +152,7 @@ func (p *planner) putIntoEffect() {
 		case item.Obstacle != "":
 		case k == unapplied.ConnAuth: // admission decides about it, to keep the order of access
 			covered = false
+		case !covered && p.mentions == nil: // an undo has no files
 		case !covered:
 			item.Remedy = "the files do not define that; " + item.Remedy
 		case p.restart == RestartNone:

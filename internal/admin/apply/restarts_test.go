@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/authtest"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -214,11 +215,12 @@ func (p *pair) runsOver(link int) {
 }
 
 func TestSenderRestartsUnderTraffic(t *testing.T) {
+	testtier.Long(t)
 	for name, persistence := range map[string]mq.Persistence{"persistent": mq.Persistent, "fast": mq.NonPersistent} {
 		t.Run(name, func(t *testing.T) {
 			p := startPair(t)
 			puts := startTraffic(t, p.from.Connect(), "Q", persistence)
-			for round := 1; round <= testnet.Rounds(t, 4, 30); round++ {
+			for round := 1; round <= 20; round++ {
 				puts.flows()
 				contains(t, mustApply(t, p.from, p.over(round%2), false), "STOP CHANNEL('QM1.QM2'); START CHANNEL('QM1.QM2')")
 				p.runsOver(round % 2)

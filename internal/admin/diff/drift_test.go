@@ -25,7 +25,9 @@ DEFINE QLOCAL(ADDED)`)
 	for _, script := range saved {
 		expect(t, n, script, 2, "CHLAUTH(DISABLED) -> CHLAUTH(ENABLED)", "CONNAUTH(", "CHCKCLNT(NONE) -> ", "+ CHLAUTH(* BLOCKUSER)",
 			"-> AUTHLIST(PUT)", "1 to create, 3 to change, 0 to delete")
-		if got := text(t, n.Drift(script)); !strings.Contains(got, "- QLOCAL(ADDED)  not in the files\n1 to create, 3 to change, 1 to delete") {
+		const end = "- QLOCAL(ADDED)  not in the files\nNot in effect:\n" +
+			"  a change of CONNAUTH is not in effect yet; run REFRESH SECURITY TYPE(CONNAUTH)\n1 to create, 3 to change, 1 to delete"
+		if got := text(t, n.Drift(script)); !strings.Contains(got, end) {
 			t.Error(got)
 		}
 	}
