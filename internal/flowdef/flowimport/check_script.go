@@ -31,7 +31,8 @@ type scriptFlow struct {
 	graph.Graph
 	patterns  []string // of the ESQL attribute
 	positions map[string]Position
-	checked   bool // no script has changed it since
+	earlier   bool // an earlier script has defined it
+	checked   bool // and no script has added to it since
 }
 
 // checkScripts checks scripts as if they ran one after another.
@@ -71,7 +72,7 @@ func (s *scriptChecker) checkDefinitions() {
 		if !f.checked {
 			s.validate(f)
 		}
-		f.checked = true
+		f.earlier, f.checked = true, true
 	}
 	for _, f := range s.sources {
 		if faults, ok := errors.AsType[esql.Faults](esql.CheckSyntax(esql.Source{File: f.name, Text: []byte(f.text)})); ok {
@@ -94,6 +95,7 @@ func (s *scriptChecker) command(path string, source *mqsc.Source) {
 	for _, p := range c.Params {
 		attrs[p.Key] = p.Val
 	}
+	s.forgetIfAltered(at, c, attrs)
 	switch {
 	case !slices.Contains([]string{"ESQL", "FLOW", "FNODE", "FWIRE"}, c.Object):
 	case c.Verb == "ALTER", attrs["LIKE"] != "":
@@ -104,10 +106,23 @@ func (s *scriptChecker) command(path string, source *mqsc.Source) {
 	case c.Object == "FLOW":
 		instances, _ := strconv.Atoi(attrs["ADDINST"]) // 0 if absent
 		s.flows[c.Name] = &scriptFlow{graph.Graph{Name: c.Name, Instances: instances},
-			strings.Split(cmp.Or(attrs["ESQL"], "*"), attr.ListSep), map[string]Position{"": at}, false}
+			strings.Split(cmp.Or(attrs["ESQL"], "*"), attr.ListSep), map[string]Position{"": at}, false, false}
 	default:
 		s.definePart(at, c, attrs)
 	}
+}
+
+// forgetIfAltered stops checking a flow of an earlier script at a command whose effect is not followed. The result would be a guess.
+func (s *scriptChecker) forgetIfAltered(at Position, c *attr.Command, attrs properties) {
+	name := cmp.Or(attrs["FLOW"], c.Name)
+	alters := c.Verb == "ALTER" || c.Verb == "DELETE" || attrs["LIKE"] != ""
+	if f := s.flows[name]; f == nil || !f.earlier || !alters || !slices.Contains([]string{"FLOW", "FNODE", "FWIRE"}, c.Object) {
+		return
+	}
+	if !s.flows[name].checked {
+		s.problems.warnf(at, "what this script has added to flow %s is not checked, because it also alters that flow", name)
+	}
+	delete(s.flows, name)
 }
 
 func (s *scriptChecker) defineESQL(at Position, name string, attrs properties) {
@@ -135,13 +150,16 @@ func (s *scriptChecker) definePart(at Position, c *attr.Command, attrs propertie
 	name := cmp.Or(take(attrs, "FLOW"), c.Name)
 	f := s.flows[name]
 	if f == nil {
-		s.problems.warnf(at, "not checked, because no earlier command defines flow %s", name)
+		s.problems.warnf(at, "not checked, because the scripts do not define flow %s, or have altered it", name)
 		return
 	}
 	f.checked = false
 	switch {
 	case c.Object == "FWIRE":
-		f.Wires = append(f.Wires, graph.Wire{From: attrs["FROM"], FromTerm: cmp.Or(attrs["FTERM"], "OUT"), To: attrs["TO"], ToTerm: cmp.Or(attrs["TTERM"], "IN")})
+		wire := graph.Wire{From: attrs["FROM"], FromTerm: cmp.Or(attrs["FTERM"], "OUT"), To: attrs["TO"], ToTerm: cmp.Or(attrs["TTERM"], "IN")}
+		if attrs["REPLACE"] != "YES" || !slices.Contains(f.Wires, wire) {
+			f.Wires = append(f.Wires, wire)
+		}
 	default:
 		replace := take(attrs, "REPLACE") == "YES"
 		if _, exists := f.positions[c.Name]; exists && !replace {

@@ -321,3 +321,11 @@ func FuzzArchive(f *testing.F) {
 		}
 	})
 }
+
+func TestAFlowThatALaterScriptAltersIsNotGuessedAt(t *testing.T) {
+	const examples = "../../../examples/aggregation/"
+	problems, _, err := Check(examples+"booking.mqsc", examples+"control.mqsc")
+	if err != nil || problems.Errors() > 0 {
+		t.Error(err, problems)
+	}
+}
