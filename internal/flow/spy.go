@@ -90,7 +90,8 @@ func (w *worker) resume() {
 // hasStoppedLoop reports whether an error is that of a limit which only an endless loop reaches.
 func (w *worker) hasStoppedLoop(err error) bool {
 	e, isException := errors.AsType[*esql.Exception](err)
-	return w.depth > maxDepth || w.visits > maxVisits || isException && (e.Text == sleepLimitText || strings.HasSuffix(e.Text, "an infinite loop"))
+	return w.depth > maxDepth || w.visits > maxVisits ||
+		isException && (e.Text == sleepLimitText || strings.HasSuffix(e.Text, "an infinite loop"))
 }
 
 // reportPublication tells the spy of a publication once that is committed.

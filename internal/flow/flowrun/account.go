@@ -81,7 +81,8 @@ func (t *thread) addStep(head string, lines []string) {
 
 func (m *module) accountStatement(at esql.Line) {
 	f, before := m.frames[len(m.frames)-1], m.output
-	m.output = m.listTrees(flow.Trees{Root: m.run.OutputRoot, LocalEnvironment: m.run.OutputLocalEnvironment, ExceptionList: m.run.OutputExceptionList})
+	m.output = m.listTrees(flow.Trees{Root: m.run.OutputRoot, LocalEnvironment: m.run.OutputLocalEnvironment,
+		ExceptionList: m.run.OutputExceptionList})
 	lines := append(changes(before, m.output), m.environmentChanges(m.run.Environment)...)
 	if f.passedOn && len(f.lines) == 0 && len(m.output) <= 1 { // PROPAGATE has cleared the output
 		lines = slices.DeleteFunc(lines, func(line string) bool { return line[0] == '-' })
@@ -119,7 +120,8 @@ func (t *thread) listTree(root *esql.Node, start string) []esql.Field {
 	}
 	fields := esql.Fields(root, start, func(uri string) string { return t.prefixes[uri] }, maxFields+1)
 	if len(fields) > maxFields {
-		fields[maxFields] = esql.Field{Path: start + "*", Mark: fmt.Sprintf("only the first %d fields are compared", maxFields), IsLeaf: true}
+		mark := fmt.Sprintf("only the first %d fields are compared", maxFields)
+		fields[maxFields] = esql.Field{Path: start + "*", Mark: mark, IsLeaf: true}
 	}
 	if t.accountBudget -= max(len(fields), minListing); t.accountBudget <= 0 {
 		t.addLocked(&entry{head: fmt.Sprintf("the steps end here, after comparing %d fields", maxAccountWork)})

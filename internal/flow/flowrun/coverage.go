@@ -84,7 +84,8 @@ func (c *Coverage) Report() (report []string) {
 		}
 	}
 	missedWires := len(report) - missedLines
-	return append(report, fmt.Sprintf("Reached %d of %d ESQL lines, and %d of %d wires.", lines-missedLines, lines, len(c.Wires)-missedWires, len(c.Wires)))
+	return append(report, fmt.Sprintf("Reached %d of %d ESQL lines, and %d of %d wires.",
+		lines-missedLines, lines, len(c.Wires)-missedWires, len(c.Wires)))
 }
 
 // WriteLCOV writes the lines as a trace file of LCOV. The caller checks w for errors.

@@ -172,7 +172,8 @@ func (r *runner) reply(queue string, request mqi.MD, body []byte) error {
 	if request.Report&mqi.MQRO_PASS_MSG_ID != 0 {
 		md.MsgID = request.MsgID
 	}
-	return r.put("reply of "+queue, mover.Destination{Queue: request.ReplyToQ, QMgr: request.ReplyToQMgr}, md, mqi.MQPMO_DEFAULT_CONTEXT, body)
+	to := mover.Destination{Queue: request.ReplyToQ, QMgr: request.ReplyToQMgr}
+	return r.put("reply of "+queue, to, md, mqi.MQPMO_DEFAULT_CONTEXT, body)
 }
 
 // response is the http.ResponseWriter of a web request.

@@ -264,7 +264,9 @@ func (r *runner) nudge() {
 func (r *runner) schedule(e event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i, _ := slices.BinarySearchFunc(r.events, e, func(a, b event) int { return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.rank, b.rank), -1) })
+	i, _ := slices.BinarySearchFunc(r.events, e, func(a, b event) int {
+		return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.rank, b.rank), -1)
+	})
 	r.events, r.lastDue = slices.Insert(r.events, i, e), max(r.lastDue, e.due)
 	r.nudge()
 }

@@ -221,7 +221,8 @@ func (r *runner) Ended(o *aggr.Outcome) {
 	if i < 0 || r.closed {
 		return
 	}
-	head := "aggregation " + r.aggregations[i].name + " " + endings[o.Result] + listed("missing", o.Missing) + listed("arrived but not used", o.Unused)
+	head := "aggregation " + r.aggregations[i].name + " " + endings[o.Result] +
+		listed("missing", o.Missing) + listed("arrived but not used", o.Unused)
 	r.aggregations = slices.Delete(r.aggregations, i, i+1)
 	r.list = slices.Insert(r.list, r.turnStart, &entry{at: r.clock.elapsed(), head: head})
 }

@@ -65,7 +65,7 @@ func flowTestCommand(e *cli.Env) *cobra.Command {
 		Use:     "test PATH...",
 		Short:   "run the saved cases of flows, and compare their results",
 		Example: cli.Examples("qmgrd flow test tests", "qmgrd flow test tests --junit report.xml --cover"),
-		Long: "Runs each " + casefile.Extension + " file that qmgrd flow run --save has written. A PATH is a case, or a folder that is searched.\n" +
+		Long: "Runs each case that qmgrd flow run --save has written. A PATH is a case, or a folder that is searched.\n" +
 			"Exit codes: 0 all cases passed, 10 a case failed, 20 a case could not be read or a folder has none.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, paths []string) error { return t.run(paths) },
@@ -76,6 +76,8 @@ func flowTestCommand(e *cli.Env) *cobra.Command {
 	c.Flags().Lookup("cover").NoOptDefVal = coverOnly
 	return c
 }
+
+func isCaseFile(name string) bool { return strings.EqualFold(filepath.Ext(name), casefile.Extension) }
 
 // findCases returns the files that are named, and the cases below the folders.
 func findCases(paths []string) (cases []string, err error) {
@@ -90,7 +92,7 @@ func findCases(paths []string) (cases []string, err error) {
 		}
 		before := len(cases)
 		err = fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && strings.EqualFold(filepath.Ext(path), casefile.Extension) && entry.Name()[0] != '.' {
+			if err == nil && !entry.IsDir() && isCaseFile(path) && entry.Name()[0] != '.' {
 				cases = append(cases, filepath.Join(root, path))
 			}
 			return err
@@ -164,7 +166,8 @@ func (t *flowTest) run(paths []string) error {
 func (t *flowTest) record(path string) {
 	began := time.Now()
 	failure, err := t.check(path)
-	c := junitCase{Name: filepath.Base(path), Class: filepath.ToSlash(filepath.Dir(path)), Seconds: fmt.Sprintf("%.3f", time.Since(began).Seconds())}
+	c := junitCase{Name: filepath.Base(path), Class: filepath.ToSlash(filepath.Dir(path)),
+		Seconds: fmt.Sprintf("%.3f", time.Since(began).Seconds())}
 	if err != nil {
 		failure = &junitProblem{"it cannot be read", err.Error()}
 		c.Error = failure
@@ -199,8 +202,9 @@ func (t *flowTest) check(path string) (*junitProblem, error) {
 	case t.update:
 		return nil, t.rewrite(path, got)
 	default:
-		return &junitProblem{"the result has changed", fmt.Sprintf("%sTo see the steps: qmgrd flow run %s --steps\nTo accept the result, add --update.",
-			textdiff.Diff("want", []byte(c.Want), "got", []byte(got)), shellWord(path))}, nil
+		text := fmt.Sprintf("%sTo see the steps: qmgrd flow run %s --steps\nTo accept the result, add --update.",
+			textdiff.Diff("want", []byte(c.Want), "got", []byte(got)), shellWord(path))
+		return &junitProblem{"the result has changed", text}, nil
 	}
 }
 

@@ -33,7 +33,7 @@ func flowRunCommand(e *cli.Env) *cobra.Command {
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, files []string) (err error) {
 			level, known := stepLevels[steps]
-			isCase := slices.ContainsFunc(files, func(name string) bool { return strings.EqualFold(filepath.Ext(name), casefile.Extension) })
+			isCase := slices.ContainsFunc(files, isCaseFile)
 			switch run.files = files; {
 			case !known:
 				return errors.New("write --steps or --steps=esql")

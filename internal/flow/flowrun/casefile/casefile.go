@@ -143,7 +143,8 @@ func Update(data []byte, want string) ([]byte, error) {
 		return nil, err
 	}
 	section := txtar.File{Name: wantSection, Data: []byte(want)}
-	if i := slices.IndexFunc(archive.Files, func(f txtar.File) bool { return strings.TrimSuffix(f.Name, base64Suffix) == wantSection }); i >= 0 {
+	isWant := func(f txtar.File) bool { return strings.TrimSuffix(f.Name, base64Suffix) == wantSection }
+	if i := slices.IndexFunc(archive.Files, isWant); i >= 0 {
 		archive.Files[i] = section
 	} else {
 		archive.Files = append(archive.Files, section)
