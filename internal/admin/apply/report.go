@@ -22,6 +22,9 @@ type Report struct {
 	NotInEffect  []Unapplied   `json:"notInEffect"` // after the plan
 	DryRun       bool          `json:"dryRun,omitempty"`
 
+	// NotForRunmqsc says that the commands of a dry run are comments, because runmqsc would do harm with them. A warning has the reason.
+	NotForRunmqsc bool `json:"notForRunmqsc,omitempty"`
+
 	// Instance is set by a Check. It tells running queue managers apart, which names and QMIDs do not do for copies of one image.
 	Instance string `json:"instance,omitempty"`
 

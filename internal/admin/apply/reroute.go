@@ -2,7 +2,6 @@ package apply
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -167,31 +166,6 @@ func (p *planner) replaceAll(adapt func(*objdef.Def) *objdef.Def, classes ...obj
 			if c.isOfTree() && c.target != nil {
 				p.reach(c, adapt(c.target))
 			}
-		}
-	}
-}
-
-// warnOfRunmqsc prepares a plan that is printed as a script. The commands with which runmqsc would discard messages become comments.
-func warnOfRunmqsc(steps []*step, instead string, report *Report) {
-	var paused []*step
-	kept := map[string]bool{}
-	for _, s := range steps {
-		if s.paused {
-			paused = append(paused, s)
-		}
-		if s.keptMessages > 0 {
-			kept[s.command.Name] = true
-			report.Warnings = append(report.Warnings, s.note(fmt.Sprintf("runmqsc would discard the messages of its managed queue (%d), "+
-				"so the commands for this subscription are comments; %s runs them, and keeps the queue", s.keptMessages, instead)))
-		}
-	}
-	if len(paused) > 1 {
-		report.Warnings = append(report.Warnings, paused[0].note("runmqsc would change the routes one by one, which can lose messages "+
-			"that are put meanwhile; "+instead+" changes them together"))
-	}
-	for _, s := range paused {
-		if s.command.Object == "SUB" && kept[s.command.Name] {
-			s.text = "* " + strings.ReplaceAll(s.text, "\n", "\n* ")
 		}
 	}
 }

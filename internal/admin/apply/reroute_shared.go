@@ -30,14 +30,15 @@ func (p *planner) refuseSharedGaps() {
 	p.refuseTopicGaps("queue-sharing group", func(c *change, _ *objdef.Def) bool { return c.group })
 }
 
-// refuseGroupQueueGaps refuses to replace a queue of the group, and to move a destination from one of its queues to another.
+// refuseGroupQueueGaps refuses to replace a queue of the group that passes messages on before and after, and to move a destination from
+// one of its queues to another.
 func (p *planner) refuseGroupQueueGaps() {
 	var moved []*change
 	left := map[string]*change{} // by the destination that they have now
 	for _, c := range p.byClass[objdef.ClassQueue] {
 		switch onAllMembers := c.group || c.live != nil && c.live.Get("QSGDISP") == "SHARED"; {
 		case !onAllMembers, !c.reroutes():
-		case c.deletesFirst() && inGroup(c.target):
+		case c.deletesFirst() && inGroup(c.target) && destinationOf(c.live) != "" && destinationOf(c.target) != "":
 			p.refuse(c, "the other members of the group would lack this queue between DELETE and DEFINE"+applySeparately)
 		case destinationOf(c.live) != destinationOf(c.target):
 			moved, left[destinationOf(c.live)] = append(moved, c), c

@@ -94,6 +94,9 @@ func undoChanges(e *cli.Env, dataDir, qm string, request apply.UndoRequest, asJS
 	if err == nil && report.Failed() {
 		return cli.WithCode(cli.ExitRefused, errors.New("a command of the undo would fail, so all are comments"))
 	}
+	if err == nil && report.NotForRunmqsc {
+		return cli.WithCode(cli.ExitRefused, errors.New("runmqsc cannot run this undo safely, so all commands are comments; add --run"))
+	}
 	if err == nil && report.MayBeIncomplete {
 		return cli.WithCode(cli.ExitNothing, errors.New("the undo may be incomplete, because the change log has no clean stop before a "+
 			"start in the period; check the result with qmgrd diff --drift"))
