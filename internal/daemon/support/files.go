@@ -44,8 +44,7 @@ func fileParts(dir string, f *filter) []part {
 			return writeStacks(w, bytes.Split(text, []byte("\n")))
 		}),
 		file(logs+"changes.log", "the change log, without values", writeChanges, logs+"changes.log.1", logs+"changes.log.2",
-			logs+"changes.log.3"),
-		file(logs+"app-changes.log", "the applications' share of the change log, without values", writeChanges, logs+"app-changes.log.1"),
+			logs+"changes.log.3", logs+"app-changes.log", logs+"app-changes.log.1"),
 	}
 }
 

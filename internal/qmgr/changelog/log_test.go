@@ -77,3 +77,15 @@ func FuzzTextStaysText(f *testing.F) {
 		}
 	})
 }
+
+func TestSessionsDoNotPushAnAdministratorsEntryOut(t *testing.T) {
+	l := New(t.TempDir(), 1000, time.Now, func(err error) { t.Error(err) })
+	defer l.Close()
+	l.Record(Actor{Origin: "MQSC"}, Entry{Action: Alter, Type: "QLOCAL", Name: "PAYMENTS"})
+	for range 100 {
+		l.Record(Actor{Origin: "MQTT"}, Entry{Action: Create, Type: "SUB", Name: "lamp"})
+	}
+	if page, err := l.Read(Query{Object: "PAYMENTS", Limit: 1}); err != nil || len(page.Entries) != 1 {
+		t.Errorf("%+v, %v", page, err)
+	}
+}
