@@ -6,7 +6,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Substitution replaces the variables of a script that runs as it is read, and keeps their values out of its report.
@@ -17,7 +18,7 @@ type Substitution struct {
 	// Refused is told why the queue manager is going to reject a command.
 	Refused func(error)
 
-	mu        sync.Mutex
+	mu        invariants.Mutex
 	lines     []rewritten       // that have not been echoed yet
 	passwords map[string]string // a keyword with its password as it was sent, and as it was written
 }

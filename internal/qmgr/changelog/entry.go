@@ -76,13 +76,13 @@ type Entry struct {
 	Attributes []Attribute `json:"attributes,omitempty"`
 	Messages   int         `json:"messagesDiscarded,omitempty"`
 
-	seq int // see storedEntry
+	seq int64 // see storedEntry
 }
 
 // storedEntry is an entry as the files have it.
 type storedEntry struct {
 	Entry
-	Seq int `json:"seq,omitempty"` // orders the entries of one millisecond across the shares
+	Seq int64 `json:"seq,omitempty"` // orders the entries of one millisecond across the shares
 }
 
 // Attribute is a changed value.

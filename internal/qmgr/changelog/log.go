@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,11 +28,8 @@ type Log struct {
 	report             func(error)
 	lastLoss           atomic.Pointer[time.Time]
 	started            atomic.Bool
-
-	mu   sync.Mutex
-	lost int       // entries since the last successful write
-	last time.Time // of the newest entry
-	seq  int       // of the newest entry
+	lost               atomic.Int64 // entries since the last successful write
+	seq                atomic.Int64 // of the newest entry
 }
 
 // New returns the log in a directory. report is told when writes begin to fail, and how many entries were lost when they work again.
@@ -50,10 +46,9 @@ func (l *Log) Record(by Actor, entries ...Entry) {
 	if l == nil || len(entries) == 0 {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	var main, applications []byte
-	if l.lost > 0 {
+	lost := l.lost.Swap(0)
+	if lost > 0 {
 		main = l.appendLine([]byte{'\n'}, byQueueManager, mark(markLoss)) // the last line may be incomplete
 	}
 	for _, e := range entries {
@@ -66,25 +61,19 @@ func (l *Log) Record(by Actor, entries ...Entry) {
 	err := errors.Join(write(l.main, main), write(l.applications, applications))
 	switch {
 	case err != nil:
-		if l.lost == 0 {
+		l.lastLoss.Store(new(l.now()))
+		if n := int64(len(entries)); l.lost.Add(lost+n) == n {
 			l.report(fmt.Errorf("the change log cannot be written, so changes are not recorded: %w", err))
 		}
-		l.lost += len(entries)
-		l.lastLoss.Store(new(l.now()))
-	case l.lost > 0:
-		l.report(fmt.Errorf("the change log is written again; changes that it lacks: %d", l.lost))
-		l.lost = 0
+	case lost > 0:
+		l.report(fmt.Errorf("the change log is written again; changes that it lacks: %d", lost))
 	}
 }
 
-// appendLine completes an entry, and appends its line. The caller holds mu.
+// appendLine completes an entry, and appends its line.
 func (l *Log) appendLine(lines []byte, by Actor, e Entry) []byte {
 	e.Version, e.Time, e.Actor = formatVersion, l.now().UTC().Truncate(time.Millisecond), by
-	l.seq++
-	if !e.Time.Equal(l.last) {
-		l.last, l.seq = e.Time, 0
-	}
-	return append(append(lines, encode(&storedEntry{e, l.seq})...), '\n')
+	return append(append(lines, encode(&storedEntry{e, l.seq.Add(1)})...), '\n')
 }
 
 func write(file *obs.Rotating, lines []byte) error {

@@ -1,6 +1,6 @@
 package changelog
 
-import "os"
+import "github.com/qmgrd/qmgrd/internal/base/vfs"
 
 // A mark is a line that records no change, but tells for which periods the log is complete. Queries do not return marks.
 const (
@@ -32,7 +32,7 @@ func (l *Log) Started(replicated bool) {
 		return
 	}
 	l.Record(byQueueManager, mark(markStarted))
-	if f, err := os.Open(fileNames(l.dir)[0]); err == nil { // otherwise Record has reported the cause
+	if f, err := vfs.OpenLog(fileNames(l.dir)[0], 0o640); err == nil { // otherwise Record has reported the cause
 		_ = f.Sync() // the line is written, and only a power failure can now lose it
 		f.Close()
 	}
