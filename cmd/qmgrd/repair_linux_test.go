@@ -152,9 +152,9 @@ func TestRepairNeedsTheAuthorityOfTheConsole(t *testing.T) {
 	}
 }
 
-func TestNewCommandsChangeNothingThatTheLastReleaseCannotSelect(t *testing.T) {
+func TestNewCommandsChangeNothingThatRelease0_9CannotSelect(t *testing.T) {
 	testtier.Long(t)
-	r := newRepairRig(t, testnet.Released(t, testnet.PreviousRelease))
+	r := newRepairRig(t, testnet.Released(t, testnet.NinthRelease))
 	r.addDeadLetters("a\nb\n")
 	before := r.must("qmgrd browse QM1 FROM --json", "")
 	for _, qm := range []string{"QM1", "@ops"} {

@@ -44,9 +44,9 @@ func TestStopOnErrorDoesNotWaitForMoreInput(t *testing.T) {
 	}
 }
 
-func TestStopOnErrorRunsNothingOnThePreviousRelease(t *testing.T) {
+func TestStopOnErrorRunsNothingOnRelease0_9(t *testing.T) {
 	testtier.Long(t)
-	r := newRemoteRigOf(t, testnet.Released(t, testnet.PreviousRelease))
+	r := newRemoteRigOf(t, testnet.Released(t, testnet.NinthRelease))
 	for _, qm := range []string{"QM1", "@ops"} {
 		got := r.run("runmqsc --stop-on-error "+qm, "DEFINE QLOCAL(A)\n")
 		if got.code != 20 || !strings.Contains(got.stderr, "does not support --stop-on-error") || strings.Contains(got.stdout, "AMQ8145E") {

@@ -58,7 +58,7 @@ DEFINE FWIRE(GOOD.FLOW) FROM(IN) TO(OUT)
 
 func TestCheckFindsTheStepsOfAnUpgrade(t *testing.T) {
 	testtier.Long(t)
-	previous := testnet.Released(t, testnet.PreviousRelease)
+	previous := testnet.Released(t, testnet.NinthRelease)
 	r := &remoteRig{t: t, data: t.TempDir(), home: t.TempDir(), program: previous}
 	t.Cleanup(func() { testnet.KillAll(r.data) })
 	edit := func(name string, change func(string) string) {

@@ -43,7 +43,7 @@ DELETE QLOCAL(SYSTEM.ADMIN.LOGGER.EVENT) AUTHREC(NO)`)
 
 func TestSourceInWindows1252SurvivesTheUpgradeAndItsExport(t *testing.T) {
 	testtier.Long(t)
-	old, fresh := testnet.Start(t, "QM1", testnet.Options{Release: testnet.PreviousRelease}), testnet.Start(t, "QM2", testnet.Options{})
+	old, fresh := testnet.Start(t, "QM1", testnet.Options{Release: testnet.NinthRelease}), testnet.Start(t, "QM2", testnet.Options{})
 	old.MQSC("%s", `DEFINE QLOCAL(IN)
 DEFINE QLOCAL(OUT)
 DEFINE ESQL(OLD) SOURCE('-- note\x0DCREATE COMPUTE MODULE M CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN +

@@ -35,7 +35,17 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	if request.Mode == apply.Run {
 		send = postJSON[*apply.Report]
 	}
+	if request.Mode == apply.Run && request.Restart != apply.RestartUnnoticed { // an older release would ignore it, so ask first
+		check := request
+		check.Mode = apply.Check
+		if _, err := c.Apply(ctx, check); err != nil {
+			return nil, err
+		}
+	}
 	report, err := send(ctx, c, ApplyPath, request)
+	if err == nil && request.Restart != apply.RestartUnnoticed && report.NotInEffect == nil {
+		return nil, errors.New("the queue manager's release has no --restart or --no-restart; restart or upgrade the queue manager")
+	}
 	return report, orOlderRelease(err, unknownPath)
 }
 

@@ -80,9 +80,6 @@ func TestOverflowBetweenReleases(t *testing.T) {
 		retain(t, hub, "price", "100")
 		retain(t, hub, "price", "101")
 		hub.MQSC("ALTER QLOCAL(B) PUT(ENABLED)")
-		if hub.Release() != "" { // it owes no replay for a dead letter
-			till.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
-		}
 		expect(t, till, "IN", "101")
 
 		retryDeadLetters(t, hub, 2)
@@ -92,7 +89,7 @@ func TestOverflowBetweenReleases(t *testing.T) {
 			got = append(got, till.Drain("IN")...)
 			return slices.Contains(got, "102")
 		})
-		repeated := till.Release() == "" && slices.Equal(got, []string{"100", "101", "102"}) // unless 102 was in the same batch
+		repeated := slices.Equal(got, []string{"100", "101", "102"}) // unless 102 was in the same batch
 		if !repeated && !slices.Equal(got, []string{"100", "102"}) {
 			t.Fatalf("after the retry, the subscriber got %q", got)
 		}
