@@ -21,6 +21,11 @@ func (c *Conn) beginPut(op, object string) error {
 	if err := c.begin(op, object); err != nil {
 		return err
 	}
+	return c.passGate(op, object)
+}
+
+// passGate waits for the end of a pause during a call that has begun. If it fails, it has ended the call. Otherwise endPut must.
+func (c *Conn) passGate(op, object string) error {
 	admitted := c.m.conns.puts.Enter(&c.atGate, c.broken)
 	if !admitted {
 		c.verb.Unlock()

@@ -206,8 +206,11 @@ func (subs *Subscriptions) FullTopic(d *Def) (string, error) {
 	return pubsub.Combine(prefix, has, d.Get("TOPICSTR"))
 }
 
-// subSerial is the number in a subscription's identifier.
+// subSerial returns a subscription's number in the order of creation. Unless a switch has created it, that is the end of its SUBID.
 func subSerial(d *Def) (uint64, bool) {
+	if born := d.SubExtra().Born; born != 0 {
+		return born, true
+	}
 	b, err := hex.DecodeString(d.Get("SUBID"))
 	if err != nil || len(b) != 24 {
 		return 0, false

@@ -211,7 +211,9 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 	before.noteBehind()
 	var refused int
 	upTo, err := subs.retain.Subscribe(func(newest uint64) (_ uint64, err error) {
-		w.number(entries, newest)
+		for _, s := range entries {
+			s.Owner.(*subState).born = subs.serial.Add(1)
+		}
 		before.after, before.upTo = newest, youngestOf(entries)
 		subs.lastSwitch.Store(before)
 		refused, err = subs.tree.Exchange(old, entries)
@@ -229,6 +231,9 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 	}
 	w.change.OnAbort(func() { subs.tree.Revert(old, entries) })
 	for i, r := range w.coming {
+		extra := r.Def.SubExtra()
+		extra.Born = entries[i].Owner.(*subState).born // after a restart, this says whether a prepared branch has a copy for it
+		r.Def.SetSubExtra(extra)
 		before.passOnMissed(entries[i])
 		if err := w.complete(r.Object, r.Def, nil, upTo); err != nil {
 			w.announceRest(entries[i+1:])
@@ -236,20 +241,6 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 		}
 	}
 	return nil, nil
-}
-
-// number gives the new subscriptions numbers above newest; see subState.born.
-func (w *switching) number(entries []*pubsub.Sub, newest uint64) {
-	for i, s := range entries {
-		r, state := w.coming[i], s.Owner.(*subState)
-		state.born, _ = subSerial(r.Def)
-		switch {
-		case r.Object.Def() != nil: // it keeps the old SUBID
-			state.born = w.subs.serial.Add(1)
-		case state.born <= newest:
-			state.born = w.subs.renumber(s, r.Def)
-		}
-	}
 }
 
 // announceRest reports the subscriptions that a failed switch has not reached, because the abort withdraws each of them.

@@ -208,7 +208,12 @@ func (c *Conn) Commit(ctx context.Context) error {
 	if err := c.begin("MQCMIT", c.m.opt.Name); err != nil {
 		return err
 	}
-	defer c.verb.Unlock()
+	if c.work != nil && len(c.work.retained) > 0 { // the commit makes the copies for newer subscriptions
+		if err := c.passGate("MQCMIT", c.m.opt.Name); err != nil {
+			return err
+		}
+	}
+	defer c.endPut()
 	if rc := c.coordinated(); rc != 0 {
 		return mqi.E("MQCMIT", c.m.opt.Name, rc)
 	}

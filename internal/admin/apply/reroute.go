@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/statement"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -93,6 +95,21 @@ func (p *planner) addsAmongLevels() bool {
 	hasOtherLevel := func(d *objdef.Def) bool { return d.Int("SUBLEVEL") != 1 }
 	return len(added) > 1 &&
 		(slices.ContainsFunc(added, hasOtherLevel) || slices.ContainsFunc(p.manager.Definitions("*", objdef.ClassSub), hasOtherLevel))
+}
+
+// refuseDoomedTopics is called if callers must be admitted before the switch. It refuses the plan if they could use a topic object that
+// only the old definitions have.
+func (p *planner) refuseDoomedTopics() {
+	records := p.scratch.Definitions(objdef.ClassAuthrec)
+	for _, c := range p.byClass[objdef.ClassTopic] {
+		grants := func(d *objdef.Def) bool {
+			r := access.RecordOf(d)
+			return r.Type == "TOPIC" && r.Auths != 0 && auth.MatchProfile(r.Profile, c.Name)
+		}
+		if c.isOfTree() && c.deletesFirst() && slices.ContainsFunc(records, grants) {
+			p.refuse(c, noSafeOrder)
+		}
+	}
 }
 
 // deepestFirst sorts the changes of topic objects so that a new one takes effect only on the topics that will inherit from it.

@@ -54,6 +54,7 @@ type Outcome struct {
 	Changes   []Transition
 	Discarded int      // messages that CLEAR removes, or RECOVER CFSTRUCT at most
 	Doubts    []string // what the prediction cannot know
+	ReadsUse  bool     // the reply depends on whether a queue is open or has messages
 }
 
 // OpenScratch copies the definitions of a queue manager. commands are the handlers of the copy, which must have no effect

@@ -39,6 +39,7 @@ func (x *Request) useOf(o *qmgr.Object) qmgr.QueueUse {
 	if s == nil {
 		return o.Queue.Use()
 	}
+	s.outcome.ReadsUse = true
 	live := s.liveObject(o)
 	if live == nil || live.Queue == nil {
 		return qmgr.QueueUse{}
@@ -66,6 +67,7 @@ func (x *Request) holdsMessages(o *qmgr.Object) bool {
 // openVia reports whether a handle was opened through an alias or a remote queue.
 func (x *Request) openVia(name string) bool {
 	if s := x.Scratch(); s != nil {
+		s.outcome.ReadsUse = true
 		return !s.fresh && s.live.Connections().OpenedVia(name) > 0
 	}
 	return x.m.Connections().OpenedVia(name) > 0

@@ -19,6 +19,9 @@ type SubExtra struct {
 	// client, and identifies its proxy subscriptions. SetSubExtra stores it if it is set.
 	Announced string
 	Expires   int64 // Unix milliseconds, 0 never
+	// Born is its number in the order of creation, if that is not the end of its SUBID, and otherwise 0. It is stored only if Group,
+	// Shared and Inbox are false.
+	Born uint64
 }
 
 func (d *Def) SubExtra() (e SubExtra) {
@@ -29,6 +32,9 @@ func (d *Def) SubExtra() (e SubExtra) {
 		return e
 	}
 	e.Group, e.Shared, e.Inbox = kind == "g", kind == "s", kind == "m"
+	if number, found := strings.CutPrefix(kind, "b"); found {
+		e.Born, _ = strconv.ParseUint(number, 10, 64) // written by us
+	}
 	e.Expires, _ = strconv.ParseInt(expires, 10, 64) // written by us
 	e.Topic, e.Announced = surrogates.Join(topic), topic
 	return e
@@ -44,6 +50,8 @@ func (d *Def) SetSubExtra(e SubExtra) {
 		g = "s"
 	case e.Inbox:
 		g = "m"
+	case e.Born != 0:
+		g = "b" + strconv.FormatUint(e.Born, 10)
 	}
 	d.Extra = fmt.Sprintf("1 %s %d %s", g, e.Expires, cmp.Or(e.Announced, e.Topic))
 }

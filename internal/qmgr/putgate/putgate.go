@@ -141,5 +141,8 @@ func (p *Pause) End() {
 	}
 }
 
+// Begun reports whether Begin has succeeded, and End has not been called since.
+func (p *Pause) Begun() bool { return p.open != nil }
+
 // Overran reports whether puts have resumed before End, because of MaxPause.
 func (p *Pause) Overran() bool { return p.overran.Load() }
