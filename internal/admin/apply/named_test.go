@@ -65,7 +65,9 @@ func TestUndoOfAnApplyIsRefusedAfterAFailover(t *testing.T) {
 	contains(t, first.Undo(apply.UndoRequest{Apply: "test"}).Script(), "DELETE QLOCAL('A')")
 	active := first
 	for range 30 { // until the first instance is active again
-		active.Restart()
+		active.Stop()
+		r.Active() // another instance takes over
+		active.Launch()
 		if active = r.AwaitInSync(); active == first {
 			break
 		}
