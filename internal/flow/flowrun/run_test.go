@@ -82,6 +82,33 @@ func TestPathWarnings(t *testing.T) {
 	}
 }
 
+func TestFieldsThatAreLeftOutGetAWarning(t *testing.T) {
+	const json, xml = "SET OutputRoot.JSON.Data.a = 1;", "SET OutputRoot.XMLNSC.r.a = 1;"
+	for _, c := range []struct{ before, line, want string }{
+		{json, "SET OutputRoot.JSON.risk = 1;", "E:3:1: OutputRoot.JSON.risk is left out of the message; did you mean OutputRoot.JSON.Data.risk?"},
+		{json, "DECLARE r REFERENCE TO OutputRoot.JSON; SET r.data.b = 1;", "did you mean OutputRoot.JSON.Data?"},
+		{json, "CREATE LASTCHILD OF OutputRoot.JSON NAME 'b'; PROPAGATE; RETURN FALSE;", "E:3:1: OutputRoot.JSON.b is left out"},
+		{json, "SET OutputRoot.JSON.Data[2].b = 1;", "only the first Data"},
+		{json, "SET OutputRoot.Properties.priority = 1;", "did you mean OutputRoot.Properties.Priority?"},
+		{"SET OutputRoot.BLOB.BLOB = X'00';", "SET OutputRoot.BLOB.Data = X'01';", "did you mean OutputRoot.BLOB.BLOB?"},
+		{xml, "SET OutputRoot.XMLNSC.(XMLNSC.Attribute)id = 1;", "E:3:1: OutputRoot.XMLNSC.id is left out"},
+		{xml, "SET OutputRoot.XMLNSC.r.(XMLNSC.Attribute)id.b = 1;", "OutputRoot.XMLNSC.r.id.b is left out"},
+		{json, "SET OutputRoot.JSON.scratch = 1; DELETE FIELD OutputRoot.JSON.scratch;", ""},
+		{copyMessage, "SET OutputRoot.JSON.Data.b = 1;", ""},
+		{xml, "SET OutputRoot.XMLNSC.r.(XMLNSC.Attribute)id = 1;", ""},
+	} {
+		r := run(t, moduleFlow("JSON", c.before+"\n"+c.line+"\nSET Environment.x = 1;"), `{"a":1}`)
+		wantInOrder(t, r, c.want, "0s OUT")
+		if got := r.Transcript(false); strings.Count(got, "path warning") != min(len(c.want), 1) {
+			t.Errorf("%s:\n%s", c.line, got)
+		}
+	}
+}
+
+func TestAHeaderFieldInTheWrongCaseGetsItsSpelling(t *testing.T) {
+	wantInOrder(t, run(t, moduleFlow("JSON", copyMessage+"SET OutputRoot.MQMD.report = 0;"), "{}"), "no field report; write MQMD.Report")
+}
+
 func TestSteps(t *testing.T) {
 	script := moduleFlow("JSON", copyMessage+"\nSET OutputRoot.JSON.Data.a = 2;\nSET OutputRoot.JSON.Data.b = InputRoot.JSON.Data.none;\n"+
 		"SET Environment.\"x y\" = 'z';")

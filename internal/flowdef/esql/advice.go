@@ -29,10 +29,12 @@ func (p *parser) adviseOfHiddenCode(comments []Pos) {
 func (p *parser) adviseOfNumberPattern(at Pos, pattern numberPattern, to Kind, err error) {
 	switch {
 	case err != nil:
+	case utf8.RuneCountInString(pattern.groupSeparator+pattern.point) > 2:
+		p.changed(at, "the separator after :groupsep= or :decsep= can have several characters: write a suffix directly after the digits")
 	case to == Character && pattern.writesDifferently():
 		p.changed(at, "this number pattern follows ICU in its leading zero, groups and exponent, so that '#.00' writes .50")
-	case to != Character && pattern.firstGroup == 0:
-		p.changed(at, "a separator that this number pattern does not have is an error, and is no longer dropped")
+	case to != Character:
+		p.changed(at, "a separator in a place where this number pattern writes none is an error, and is no longer dropped")
 	}
 }
 
@@ -42,10 +44,17 @@ func (p *parser) adviseOfCast(c *castExpr) {
 	case len(c.of) > 1:
 	case from == Date && (to == Timestamp || to == GMTTimestamp):
 		p.changed(c.Pos, "a DATE cast to a timestamp gets the current time: for midnight, write CAST(date, TIME '00:00:00' AS "+to.String()+")")
-	case from == Float && (to == Character || to == Decimal) && c.format == nil && c.to.precision == 0:
-		p.changed(c.Pos, "a FLOAT cast to "+to.String()+" keeps 15 digits")
+	case from == Float:
+		p.adviseOfRounding(c.Pos, c.of[0], c.to)
 	case usesOffsetOfDate(c, from):
 		p.changed(c.Pos, "a TIMESTAMP has the offset of its own date, not of today, which matters in a zone with daylight saving time")
+	}
+}
+
+// adviseOfRounding names a cast or an assignment that is known to round a FLOAT to 15 digits.
+func (p *parser) adviseOfRounding(at Pos, x expr, to declType) {
+	if staticKind(x) == Float && (to.kind == Character || to.kind == Decimal) && (to.precision == 0 || to.precision > 15) {
+		p.changed(at, "a FLOAT cast to "+to.kind.String()+" keeps 15 digits")
 	}
 }
 

@@ -229,6 +229,7 @@ func (s *propagateStmt) exec(m *machine) (flow, error) {
 			return flow{}, fail(0, "PROPAGATE: the module runs without a flow")
 		}
 		p.Guarded = m.guards > 0
+		m.reportOmissions(p.Message)
 		if err := m.yield(func() error { return m.inv.Host.Propagate(p) }); err != nil {
 			return flow{}, err
 		}

@@ -17,6 +17,9 @@ func (s *setStmt) exec(m *machine) (flow, error) {
 	if src, ok := s.x.(*path); ok && !s.target.scalar() && !(src.scalar()) && (src.v == nil || src.v.typ.kind != nsKind) {
 		return flow{}, m.storeField(s.target, src)
 	}
+	if field, ok := s.x.(*evaluatedField); ok {
+		return flow{}, m.storeCopy(s.target, field.nodes[0])
+	}
 	if row, ok := s.x.(*rowExpr); ok {
 		return flow{}, m.storeRow(s.target, row)
 	}
@@ -91,14 +94,27 @@ func checkNamespace(uri string) error {
 
 // storeField is SET field = field: value and children are copied; what does not exist deletes.
 func (m *machine) storeField(target, src *path) error {
-	from, err := m.find(src)
+	from, err := m.findSource(src)
 	if err != nil {
 		return err
 	}
-	if from == nil {
+	return m.storeCopy(target, from)
+}
+
+// findSource is find for a field that is to be copied. The body of an unsupported domain is an error.
+func (m *machine) findSource(src *path) (*Node, error) {
+	from, err := m.find(src)
+	if from == nil && err == nil {
 		if body := m.missingBody(src); body != nil {
-			return m.memory.Expand(body)
+			err = m.memory.Expand(body)
 		}
+	}
+	return from, err
+}
+
+// storeCopy copies a field, which may be nil, to the target.
+func (m *machine) storeCopy(target *path, from *Node) error {
+	if from == nil {
 		return m.storeNull(target)
 	}
 	if from.value.IsNull() && from.first == nil && !from.isLazy() && from.Type.Class() == TypeNameValue {
@@ -139,16 +155,6 @@ func (m *machine) ensureLike(target *path, src *Node) (*Node, error) {
 		n.SetDomain(src.Domain())
 	}
 	return n, err
-}
-
-// storeRow is SET field = ROW(…): the columns are assigned below the field, whose other children stay.
-func (m *machine) storeRow(target *path, row *rowExpr) error {
-	to, err := m.ensure(target)
-	if err != nil {
-		return err
-	}
-	defer target.keepType(to, to.Type)
-	return m.addColumns(to, row.items)
 }
 
 // storeOne is SET field = the first of a list of elements.

@@ -232,6 +232,7 @@ func (p *parser) declare() stmt {
 			s.init = p.anyExpr()
 		default:
 			s.init = p.expr()
+			p.adviseOfRounding(s.Pos, s.init, t)
 		}
 		if s.init == nil && frozen && t.kind != rowKind && !s.external {
 			p.expected("the value of the CONSTANT")

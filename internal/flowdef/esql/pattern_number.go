@@ -14,7 +14,7 @@ const affixSyntax = `((?:'[^']*'|[^'#0-9,.;*@¤])*)`
 var (
 	numberSyntax = regexp.MustCompile(`^` + affixSyntax + `([#0,]*)(\.[#0]*)?(?:([Ee]\+?)(0+))?` + affixSyntax +
 		`(;` + affixSyntax + `[#0,.]+(?:[Ee]\+?0+)?` + affixSyntax + `)?$`)
-	separatorSyntax = regexp.MustCompile(`:(groupsep|decsep)=(.[^:;#0-9]*)`)
+	separatorSyntax = regexp.MustCompile(`:(groupsep|decsep)=(.[^:;#0-9 ]*)`) // a further blank begins a suffix
 	quotedSyntax    = regexp.MustCompile(`'[^']*'`)
 	unquoteAffix    = strings.NewReplacer("''", "'", "'", "")
 )
@@ -191,14 +191,8 @@ func (p numberPattern) parse(text string) (Value, bool) {
 func (p numberPattern) parseDigits(text string) (Value, bool) {
 	whole, fraction, hasPoint := strings.Cut(text, p.point)
 	groups := strings.Split(whole, p.groupSeparator)
-	size, others := p.firstGroup, p.otherGroups
-	if size == 0 && p.namesSeparator {
-		size, others = 3, 3
-	}
-	for i := len(groups) - 1; i > 0; i, size = i-1, others {
-		if size == 0 || len(groups[i]) != size {
-			return Value{}, false
-		}
+	if len(groups) > 1 && !p.matchesGroups(groups, hasPoint) {
+		return Value{}, false
 	}
 	if whole = strings.Join(groups, ""); strings.Contains(whole, ".") {
 		return Value{}, false
@@ -207,4 +201,23 @@ func (p numberPattern) parseDigits(text string) (Value, bool) {
 		whole += "." + fraction
 	}
 	return parseDecimal(whole)
+}
+
+// matchesGroups reports whether two or more groups of digits before the point have the sizes that the pattern would write.
+func (p numberPattern) matchesGroups(groups []string, hasPoint bool) bool {
+	size, others := p.firstGroup, p.otherGroups
+	if size == 0 && p.namesSeparator {
+		size, others = 3, 3
+	}
+	leftmost := strings.TrimLeft(groups[0], " +-")
+	if len(groups) == 2 && !hasPoint && strings.Trim(leftmost, "0") == "" && p.minWhole <= size { // 0,125 is a fraction
+		return false
+	}
+	for i := len(groups) - 1; i > 0; i, size = i-1, others {
+		digits, _, _ := strings.Cut(strings.ToUpper(groups[i]), "E")
+		if size == 0 || len(digits) != size {
+			return false
+		}
+	}
+	return leftmost != "" && len(leftmost) <= others
 }

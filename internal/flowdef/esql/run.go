@@ -177,6 +177,7 @@ type machine struct {
 	returned     bool
 	rand, uuids  sequence // apart, because a program can seed RAND
 	zone         localZone
+	omissions    *omissions // nil without a Spy
 }
 
 // Run executes the module's Main. The error is an *Exception, or what Host or Interrupted returned.
@@ -209,7 +210,11 @@ func (m *Module) Run(inv *Invocation) (Outcome, error) {
 	if _, err := x.execOne(m.main.body); err != nil {
 		return False, err
 	}
-	return x.outcome(), nil
+	outcome := x.outcome()
+	if outcome == True {
+		x.reportOmissions(inv.OutputRoot)
+	}
+	return outcome, nil
 }
 
 func (inv *Invocation) trees() [7]**Node {

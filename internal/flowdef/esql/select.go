@@ -160,6 +160,9 @@ func (m *machine) addColumn(row *Node, it selectItem, existing map[string]*Node)
 			c.Namespace, c.Name = src.Namespace, src.Name
 		}
 	}
+	if field, ok := it.x.(*evaluatedField); ok && it.name == "" {
+		c.Namespace, c.Name = field.nodes[0].Namespace, field.nodes[0].Name
+	}
 	old := existing[it.name]
 	delete(existing, it.name)
 	if inner, ok := it.x.(*rowExpr); ok && old != nil {

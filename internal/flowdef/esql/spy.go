@@ -42,6 +42,7 @@ func lineOf(s stmt) (_ Line, isStep bool) {
 func (m *machine) reportStatement(s stmt) {
 	if line, isStep := lineOf(s); isStep {
 		m.inv.Spy.Ran(line)
+		m.noteWriter(s.where())
 	}
 }
 

@@ -128,6 +128,16 @@ func findField(fields []field, name string) *field {
 	return nil
 }
 
+// unknownField returns the error for a name that a header lacks, with the right spelling if only the case differs.
+func unknownField(header, name string, fields []field) error {
+	for i := range fields {
+		if strings.EqualFold(fields[i].name, name) { // a copy of the name keeps the fields on the caller's stack
+			return fmt.Errorf("%s has no field %s; write %s.%s", header, name, header, strings.Clone(fields[i].name))
+		}
+	}
+	return fmt.Errorf("%s has no field %s", header, name)
+}
+
 func appendFields(header *esql.Node, fields []field) {
 	for i := range fields {
 		header.AppendValue(fields[i].name, fields[i].value())
@@ -161,7 +171,7 @@ func readFields(header *esql.Node, fields []field, o esql.ParseOptions, folder f
 		case folder != nil:
 			err = folder(n)
 		default:
-			return fmt.Errorf("%s has no field %s", header.Name, n.Name)
+			return unknownField(header.Name, n.Name, fields)
 		}
 		if err != nil {
 			return fmt.Errorf("%s.%s: %w", header.Name, n.Name, err)
@@ -179,7 +189,7 @@ func FieldValue(header, name string, v esql.Value) (esql.Value, error) {
 	}
 	f := findField(fields, name)
 	if f == nil {
-		return v, fmt.Errorf("%s has no field %s", header, name)
+		return v, unknownField(header, name, fields)
 	}
 	if v.IsNull() {
 		return v, nil

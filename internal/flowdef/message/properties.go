@@ -10,15 +10,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-var propertyNames = strings.Fields(`MessageSet MessageType MessageFormat Encoding CodedCharSetId Transactional Persistence
-	CreationTime ExpirationTime Priority ReplyIdentifier ReplyProtocol Topic ContentType
-	IdentitySourceType IdentitySourceToken IdentitySourcePassword IdentitySourceIssuedBy
-	IdentityMappedType IdentityMappedToken IdentityMappedPassword IdentityMappedIssuedBy`)
-
 // NewInputRoot returns a tree with all the properties of a message that has arrived.
 func NewInputRoot(protocol string) *esql.Node {
 	root := NewRoot()
-	for _, name := range propertyNames {
+	for _, name := range esql.PropertyNames {
 		var v esql.Value
 		if name == "ReplyProtocol" {
 			v = esql.Char(protocol)
