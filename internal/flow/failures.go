@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +20,8 @@ import (
 const (
 	recentFailure = 10 * time.Minute // a pause of this length ends a series of failures
 	failingStreak = 3                // failures without a success between them
+	maxPlaces     = 100              // that a series counts separately
+	shownPlaces   = 3                // besides that of the last failure
 )
 
 // attempt is how a worker's try at one message or timeout has gone.
@@ -43,8 +46,9 @@ type failures struct {
 	count        int64
 	last         time.Time
 	lastUncaught time.Time
-	text, place  string          // of the last failure; place has no message data
-	queues       map[string]bool // on which failed messages have stayed, or to which they were moved
+	text, place  string           // of the last failure; place has no message data
+	places       map[string]int64 // how often each has failed
+	queues       map[string]bool  // on which failed messages have stayed, or to which they were moved
 }
 
 // endAttempt adds the worker's attempt to the failures of its flow.
@@ -70,15 +74,39 @@ func (f *failures) add(w *worker, a attempt) {
 	now := w.flow.clock.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now.Sub(f.last) >= recentFailure {
-		f.count, f.queues = 0, map[string]bool{}
-	}
-	f.count++
+	place := placeOf(n, cause)
+	f.countLocked(place, now)
 	f.streak.Add(1)
-	f.last, f.text, f.place = now, errorText(n, cause), placeOf(n, cause)
+	f.text, f.place = errorText(n, cause), place
 	if a.uncaught {
 		f.lastUncaught, f.queues[w.source] = now, true
 	}
+}
+
+// addBlocked counts a try at a poison message that has nowhere to go. It keeps the error that made the message fail, but after a
+// restart that error is not known.
+func (f *failures) addBlocked(n *node, queue string, now time.Time) {
+	place := fmt.Sprintf("node %s: a poison message blocks queue %s, which needs a usable BOQNAME or DEADQ", n.title(), queue)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.countLocked(place, now)
+	if f.place == "" {
+		f.text, f.place = place, place
+	}
+	f.lastUncaught, f.queues[queue] = now, true
+}
+
+// countLocked counts a failure, in a new series if the last one has ended.
+func (f *failures) countLocked(place string, now time.Time) {
+	if now.Sub(f.last) >= recentFailure {
+		f.count, f.text, f.place, f.places, f.queues = 0, "", "", map[string]int64{}, map[string]bool{}
+	}
+	if f.places[place] == 0 && len(f.places) >= maxPlaces {
+		delete(f.places, f.place) // its failures then count as "elsewhere"
+	}
+	f.count++
+	f.places[place]++
+	f.last = now
 }
 
 // movedTo notes a queue to which a failed message was moved.
@@ -104,7 +132,24 @@ type failureReport struct {
 	severe      bool
 	age         time.Duration
 	text, place string
+	places      map[string]int64
 	queues      []string
+}
+
+// causes describes the last failure and, if the series has failed in several places, the share of each.
+func (r failureReport) causes(admin bool) string {
+	last, rest := either(admin, r.text, r.place), r.count-r.places[r.place]
+	if rest == 0 {
+		return last
+	}
+	text := fmt.Sprintf("%d of them: %s", r.places[r.place], last)
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(r.places)), func(place string) bool { return place == r.place })
+	slices.SortFunc(others, func(a, b string) int { return cmp.Or(cmp.Compare(r.places[b], r.places[a]), cmp.Compare(a, b)) })
+	for _, place := range others[:min(len(others), shownPlaces)] {
+		text += fmt.Sprintf("; %d of them: %s", r.places[place], place)
+		rest -= r.places[place]
+	}
+	return text + either(rest > 0, fmt.Sprintf("; %d elsewhere", rest), "")
 }
 
 // recentFailures reports a series in which a message was backed out, or the latest messages have all taken an error path.
@@ -119,7 +164,7 @@ func (f *flow) recentFailures() failureReport {
 		return failureReport{}
 	}
 	return failureReport{count: s.count, severe: stuck || uncaught && streak, age: now.Sub(s.last).Truncate(time.Second),
-		text: s.text, place: s.place, queues: slices.Sorted(maps.Keys(s.queues))}
+		text: s.text, place: s.place, places: maps.Clone(s.places), queues: slices.Sorted(maps.Keys(s.queues))}
 }
 
 // failureFinding names the node and the ESQL line at which a flow fails. Only an administrator sees the text, which can quote a message.
@@ -133,6 +178,6 @@ func (f *flow) failureFinding(admin bool) (finding diagnosis.Finding, found bool
 	}
 	r := f.recentFailures()
 	finding.Severe, finding.Queues = r.severe, r.queues
-	finding.Cause = fmt.Sprintf("count %d, last %v ago; %s", r.count, r.age, oneLine(either(admin, r.text, r.place)))
+	finding.Cause = fmt.Sprintf("count %d, last %v ago; %s", r.count, r.age, oneLine(r.causes(admin)))
 	return finding, r.count > 0
 }

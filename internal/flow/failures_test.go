@@ -80,7 +80,43 @@ func TestAFailingFlowIsNamed(t *testing.T) {
 		r.flow("F", "IN MQINPUT QNAME(F.IN); T THROW EXCTEXT('bad date'); IN > T")
 		r.put("F.IN", "x")
 		r.pass(1000.5)
-		r.contains(r.findings(), "Flow errors count 3", "bad date")
+		r.contains(r.findings(), "3 of them: node T", "bad date", "a poison message blocks queue F.IN")
+	})
+	scenario(t, "while a poison message blocks it after a restart", func(r *rig) {
+		r.mqsc("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(F.IN) BOQNAME(' ')")
+		r.flow("F", "IN MQINPUT QNAME(F.IN); T THROW; IN > T")
+		r.mqsc("STOP FLOW(F)\nALTER FLOW(F) AUTOSTART(YES)\nSTART FLOW(F)")
+		r.put("F.IN", "x")
+		r.pass(100)
+		r.restart()
+		r.pass(20)
+		r.contains(r.findings(), "{flow F Flow errors count 5", "node IN: a poison message blocks queue F.IN")
+		var count float64
+		r.engine.Samples(func(s obs.Sample) {
+			if s.Name == "qmgrd_flow_recent_failures" {
+				count = s.Value
+			}
+		})
+		r.equal("metric", count, 5)
+	})
+	scenario(t, "with the share of each place", func(r *rig) {
+		r.module("COMPUTE", "Number", castBody+"\nSET OutputRoot.XMLNSC.n = 1 / OutputRoot.XMLNSC.n;")
+		r.flow("F", castingFlow)
+		for _, body := range []string{"<n>x</n>", "<n>y</n>", "<n>0</n>"} {
+			r.put("F.IN", body)
+		}
+		r.pass(10)
+		r.contains(r.findings(), "count 9", "; 3 of them: node MAP: NUMBER:3:1", "; 6 of them: node MAP failed at NUMBER:2:1")
+	})
+	scenario(t, "with the aggregations that it cannot end", func(r *rig) {
+		r.mqsc("ALTER QMGR DEADQ(' ')")
+		r.pair(30, 0, "BOOM THROW; OUTQ > BOOM; TMOQ > BOOM")
+		r.start()
+		r.reply("ABC")
+		r.pass(20)
+		r.lacks(r.findings(), "past their timeout")
+		r.pass(200)
+		r.contains(r.findings(), "{flow FI Flow errors", "{aggregation T Timed out 1 past their timeout are still open")
 	})
 	scenario(t, "while it cannot read its queue", func(r *rig) {
 		r.flow("F", "IN MQINPUT QNAME(F.IN); OUT MQOUTPUT QNAME(O.OUT); IN > OUT")

@@ -90,7 +90,11 @@ func (e *Engine) lateFindings(fanIns map[string]*fanIn, failing map[*flow]diagno
 			}
 			others = append(others, f)
 		}
-		if timedOut {
+		if _, fails := failing[fan.flow]; fails && backlog.Overdue > 0 {
+			cause := fmt.Sprintf("%d past their timeout are still open; correct the flow, or end them with RESOLVE AGGR", backlog.Overdue)
+			others = append(others, diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.TimedOut, CausedBy: failing[fan.flow],
+				Cause: cause + either(timedOut, "; of those that have ended: "+describeTimeouts(counters, now), "")})
+		} else if timedOut {
 			f := diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.TimedOut, Cause: describeTimeouts(counters, now),
 				CausedBy: soleCause(counters.Missing, stoppedFor)}
 			if len(counters.Missing) == 0 && len(counters.Unused) > 0 {

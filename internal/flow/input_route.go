@@ -77,6 +77,7 @@ func (r *reader) giveUp(g *getRequest) error {
 	if due := last == 0 || time.Duration(now-last) >= time.Minute; due && r.stuckLogged.CompareAndSwap(last, now) {
 		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.MD.MsgID[:], source, err)
 	}
+	r.flow.failures.addBlocked(r.node, source, r.flow.clock.Now())
 	r.stuck.Store(true)
 	return errStuck
 }

@@ -52,6 +52,7 @@ type Backlog struct {
 	Pending, Stalled int64            // replies, and aggregations
 	Oldest           int64            // in Unix milliseconds
 	Late             map[string]int64 // the pending requests of late aggregations, by folder
+	Overdue          int64            // aggregations that were already past their deadline at the time that makes one late
 	// LateBeforeDeadline says that not all of those aggregations should have timed out.
 	LateBeforeDeadline bool
 }
@@ -74,6 +75,9 @@ func (s *Store) Backlogs(lateBefore time.Time) map[string]*Backlog {
 		}
 		if status.State == "STALLED" {
 			b.Stalled++
+		}
+		if status.State == "TIMINGOUT" && a.deadline < before {
+			b.Overdue++
 		}
 		anyLate = anyLate || a.created < before
 	}
