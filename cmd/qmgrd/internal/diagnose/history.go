@@ -324,6 +324,9 @@ func (s *historySources) printStory(out io.Writer, events []placedEvent, q histo
 		if source.answer.Unfollowed {
 			notes = append(notes, "The story leads to further messages; continue it with the --msgid of a later one.")
 		}
+		if len(q.MsgIDs) > 0 && slices.ContainsFunc(source.answer.Events, isBackedOutGet) {
+			notes = append(notes, fmt.Sprintf("A get was backed out. If a flow did that, qmgrd log %s has the error.", source.name))
+		}
 		for _, note := range notes {
 			if s.several {
 				note = source.name + ": " + note
@@ -336,6 +339,10 @@ func (s *historySources) printStory(out io.Writer, events []placedEvent, q histo
 			fmt.Fprintln(out, textfile.Escape(source.name+": "+whyUnanswered(source.failure)+", so its events are missing."))
 		}
 	}
+}
+
+func isBackedOutGet(e history.Event) bool {
+	return e.Op == string(trace.Get) && e.Outcome == trace.Backout
 }
 
 func whyUnanswered(err error) string {
