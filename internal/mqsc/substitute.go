@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -82,7 +83,7 @@ func OneCommand(text string) string {
 
 // Substitute passes a script through, and replaces +NAME+ in its names and values, except in the SOURCE of ESQL. values has the
 // names in upper case, and no control characters. Each command begins on the line where it began. Reading fails at a command in which
-// an empty variable would leave a whole value blank.
+// an empty variable would leave a whole value, or one of its ValueParts, blank.
 func Substitute(script io.Reader, values map[string]string) io.Reader {
 	if len(values) == 0 {
 		return script
@@ -160,7 +161,7 @@ func (s *substituter) command(text string) (string, error) {
 	}
 	var b strings.Builder
 	at := 0
-	for _, p := range append([]rawParam{raw.object}, raw.params...) {
+	for i, p := range append([]rawParam{raw.object}, raw.params...) {
 		for _, it := range p.items {
 			if upper(p.key) == "SOURCE" {
 				continue
@@ -169,14 +170,13 @@ func (s *substituter) command(text string) (string, error) {
 			if value == it.text {
 				continue
 			}
-			if name := s.emptyVariable(it.text); name != "" && strings.TrimSpace(value) == "" {
-				return "", fmt.Errorf("the variable %s is empty, which would leave %s blank; if that is meant, give it as --var '%[1]s= '",
-					name, upper(p.key))
+			if err := s.checkEmpty(upper(p.key), it.text, value); err != nil {
+				return "", err
 			}
 			if it.quoted || strings.ContainsFunc(value, needsQuotes) {
 				value = quoteText(value)
 			}
-			if MentionsPassword(p.key) {
+			if s.run != nil && (MentionsPassword(p.key) || i > 0 && !attributeKeywords()[upper(p.key)]) { // it may be misspelled
 				s.run.notePassword(text[p.pos:it.pos]+value, text[p.pos:it.end])
 			}
 			b.WriteString(text[at:it.pos] + value)
@@ -185,6 +185,52 @@ func (s *substituter) command(text string) (string, error) {
 	}
 	return b.String() + text[at:], nil
 }
+
+// checkEmpty refuses a value from which an empty variable has taken something that stands on its own, as an unset shell variable would.
+func (s *substituter) checkEmpty(keyword, text, value string) error {
+	name := s.emptyVariable(text)
+	switch {
+	case name == "":
+		return nil
+	case strings.TrimSpace(value) == "":
+		return fmt.Errorf("the variable %s is empty, which would leave %s blank; if that is meant, give it as --var '%[1]s= '", name, keyword)
+	case strings.Contains(value, "*") && strings.Trim(value, "*. ") == "":
+		return fmt.Errorf("the variable %s is empty, so %s would match everything; if that is meant, leave the variable out", name, keyword)
+	}
+	for _, part := range ValueParts(keyword, text) {
+		if name := s.emptyVariable(part); name != "" && strings.TrimSpace(attr.ReplaceInserts(part, s.value)) == "" {
+			return fmt.Errorf("the variable %s is empty, which would leave a part of %s empty; if that is meant, leave the variable out",
+				name, keyword)
+		}
+	}
+	return nil
+}
+
+// ValueParts divides a value into the parts that stand on their own: the levels of a topic, the strings of a selector, the hosts and
+// ports of an address, and otherwise the items of a list.
+func ValueParts(keyword, value string) []string {
+	switch keyword {
+	case "TOPICSTR", "TOPIC", "TPROOT":
+		return strings.Split(value, "/")
+	case "SELECTOR":
+		return strings.Split(value, "'")
+	case "CONNAME", "LOCLADDR":
+		return strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune("(),", r) })
+	}
+	return strings.Split(value, attr.ListSep)
+}
+
+// attributeKeywords returns the keywords of the attributes of all objects.
+var attributeKeywords = sync.OnceValue(func() map[string]bool {
+	keywords := map[string]bool{}
+	for _, kind := range attr.Kinds() {
+		schema, _ := attr.SchemaOf(kind) // each kind has one
+		for i := range schema.Attrs {
+			keywords[schema.Attrs[i].Name] = true
+		}
+	}
+	return keywords
+})
 
 // emptyVariable returns the first variable of a text whose value is empty, or "".
 func (s *substituter) emptyVariable(text string) string {

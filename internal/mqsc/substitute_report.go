@@ -93,10 +93,8 @@ func (s *Substitution) restore(line string) string {
 		s.lines = s.lines[1:]
 		return echo.String()
 	}
-	if MentionsPassword(line) {
-		for sent, written := range s.passwords {
-			line = strings.ReplaceAll(line, sent, written)
-		}
+	for sent, written := range s.passwords {
+		line = strings.ReplaceAll(line, sent, written)
 	}
 	return line
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -23,6 +24,13 @@ const (
 	RestartAll       Restart = "all"  // --restart
 	RestartNone      Restart = "none" // --no-restart
 )
+
+func (r Restart) check() error {
+	if !slices.Contains([]Restart{RestartUnnoticed, RestartAll, RestartNone}, r) {
+		return fmt.Errorf("restart must be %s or %s, or be omitted", RestartAll, RestartNone)
+	}
+	return nil
+}
 
 // scope is the part of a goal that says what must also be in effect. Its zero value covers what the plan changes.
 type scope struct {

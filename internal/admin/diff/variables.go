@@ -53,16 +53,9 @@ func (t *trial) leftovers(c *attr.Command) (found []leftover) {
 	return found
 }
 
-// standsAlone reports whether an insert is a whole value or list item, a whole level of a topic, or a whole string in a selector.
+// standsAlone reports whether an insert is a whole value, or a whole part of one.
 func standsAlone(insert, keyword, value string) bool {
-	separator := attr.ListSep
-	switch keyword {
-	case "TOPICSTR", "TOPIC", "TPROOT":
-		separator = "/"
-	case "SELECTOR":
-		separator = "'"
-	}
-	return slices.ContainsFunc(strings.Split(value, separator), func(part string) bool { return strings.TrimSpace(part) == insert })
+	return slices.ContainsFunc(mqsc.ValueParts(keyword, value), func(part string) bool { return strings.TrimSpace(part) == insert })
 }
 
 // refuseLeftovers returns the failure of a command that has a forgotten variable, and otherwise nil.

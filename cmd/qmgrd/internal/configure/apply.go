@@ -17,7 +17,7 @@ import (
 
 type applyFlags struct {
 	dryRun, prune, json bool
-	restart, noRestart  bool
+	restart             cli.RestartFlags
 	files               templates
 	dataFlag            string // for the command that undoes the apply
 }
@@ -47,9 +47,7 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the plan as MQSC, and change nothing")
 	c.Flags().BoolVar(&f.prune, "prune", false, "also delete or reset what the files do not mention")
-	c.Flags().BoolVar(&f.restart, "restart", false, "also make the restarts that can interrupt applications")
-	c.Flags().BoolVar(&f.noRestart, "no-restart", false, "restart nothing; only list what is not in effect")
-	c.MarkFlagsMutuallyExclusive("restart", "no-restart")
+	f.restart.AddTo(c)
 	c.Flags().BoolVar(&f.json, "json", false, "print the report as JSON")
 	variableFlags(c, &f.files.vars)
 	return c
@@ -81,14 +79,9 @@ func (f *applyFlags) reach(e *cli.Env, dir, qm string) (*applyTarget, error) {
 		return nil, err
 	}
 	cl, err := cli.Reach(dir, qm)
-	request := apply.Request{Scripts: scripts, Prune: f.prune, ID: apply.NewID()}
-	switch {
-	case f.restart:
-		request.Restart = apply.RestartAll
-	case f.noRestart:
-		request.Restart = apply.RestartNone
-	}
-	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s --run", qm+f.dataFlag, request.ID)}, err
+	restart, restartFlag := f.restart.Value()
+	request := apply.Request{Scripts: scripts, Prune: f.prune, Restart: restart, ID: apply.NewID()}
+	return &applyTarget{cl, request, fmt.Sprintf("qmgrd changes %s --undo --apply %s --run%s", qm+f.dataFlag, request.ID, restartFlag)}, err
 }
 
 func (t *applyTarget) send(e *cli.Env, mode apply.Mode) (*apply.Report, error) {

@@ -22,6 +22,7 @@ import (
 func ChangesCommand(e *cli.Env) *cobra.Command {
 	var since, applyID string
 	var asJSON, undo, run bool
+	var restartFlags cli.RestartFlags
 	var q changelog.Query
 	c := &cobra.Command{Use: "changes QM [OBJECT]", Short: "show who changed definitions or discarded messages",
 		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json",
@@ -41,11 +42,14 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 			if q.Since, err = cli.ParseTime("since", since); err != nil {
 				return err
 			}
-			switch {
+			switch restart, restartFlag := restartFlags.Value(); {
 			case undo:
-				return undoChanges(e, dir, args[0], apply.UndoRequest{Since: q.Since, Apply: applyID, Object: q.Object, Run: run}, asJSON)
+				request := apply.UndoRequest{Since: q.Since, Apply: applyID, Object: q.Object, Run: run, Restart: restart}
+				return undoChanges(e, dir, args[0], request, asJSON)
 			case run:
 				return errors.New("--run needs --undo")
+			case restartFlag != "":
+				return errors.New(strings.TrimSpace(restartFlag) + " needs --undo")
 			case applyID != "":
 				return errors.New("--apply needs --undo")
 			}
@@ -61,6 +65,7 @@ func ChangesCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&undo, "undo", false, "print the MQSC that reverses the changes; the queue manager must be running")
 	c.Flags().BoolVar(&run, "run", false, "with --undo, run the commands as qmgrd apply does, so that no message is lost")
 	c.Flags().StringVar(&applyID, "apply", "", "with --undo, only the changes of the apply that has printed this `id`")
+	restartFlags.AddTo(c)
 	c.MarkFlagsMutuallyExclusive("undo", "limit")
 	return c
 }

@@ -29,6 +29,8 @@ func (c *Client) Drift(ctx context.Context, scripts []diff.Script) (*diff.Report
 	return inquire[*diff.Report](ctx, c, DriftPath, scripts)
 }
 
+var errNoRestart = errors.New("the queue manager's release has no --restart or --no-restart; restart or upgrade the queue manager")
+
 // Apply plans, checks or runs the commands that make the queue manager match scripts.
 func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Report, error) {
 	send := inquire[*apply.Report]
@@ -44,7 +46,7 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	}
 	report, err := send(ctx, c, ApplyPath, request)
 	if err == nil && request.Restart != apply.RestartUnnoticed && report.NotInEffect == nil {
-		return nil, errors.New("the queue manager's release has no --restart or --no-restart; restart or upgrade the queue manager")
+		return nil, errNoRestart
 	}
 	return report, orOlderRelease(err, unknownPath)
 }
@@ -58,6 +60,9 @@ func (c *Client) Undo(ctx context.Context, request apply.UndoRequest) (*apply.Re
 	report, err := send(ctx, c, UndoPath, request)
 	if err == nil && request.Run && !report.Failed() && report.Done() < len(report.Plan) {
 		return nil, errors.New("the queue manager's release can only print an undo; leave out --run, and pass the output to runmqsc")
+	}
+	if err == nil && request.Restart != apply.RestartUnnoticed && report.NotInEffect == nil {
+		return nil, errNoRestart
 	}
 	return report, orOlderRelease(err, unknownPath)
 }
