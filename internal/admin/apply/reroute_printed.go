@@ -24,7 +24,7 @@ func (s *Service) prepareForRunmqsc(steps []*step, instead string, report *Repor
 		switch {
 		case next.keptMessages > 0:
 			harm = fmt.Sprintf("runmqsc would discard the messages of its managed queue (%d)", next.keptMessages)
-		case deletesSub && next.createdSub != nil && s.retainedMayOverflow(next.createdSub):
+		case deletesSub && next.subsQueue != nil && s.retainedMayOverflow(next.createdSub, next.subsQueue):
 			harm = "runmqsc would send it all its retained publications, which may not fit on its queue, after DELETE SUB has run"
 		default:
 			continue
@@ -43,17 +43,28 @@ func (s *Service) prepareForRunmqsc(steps []*step, instead string, report *Repor
 	}
 }
 
-// retainedMayOverflow reports whether more retained publications match a subscription's topic than its present queue has space for.
-func (s *Service) retainedMayOverflow(sub *objdef.Def) bool {
-	filter, err := pubsub.ParseFilter(sub.SubExtra().Topic, qmgr.SubScheme(sub))
-	dest := s.manager.Lookup(objdef.ClassQueue, sub.Get("DEST"))
-	if dest != nil && dest.Queue == nil {
-		dest = s.manager.Lookup(objdef.ClassQueue, cmp.Or(dest.Def().Get("TARGET"), dest.Def().Get("XMITQ"), dest.Def().Get("RQMNAME")))
+// queueOf returns the local queue or transmission queue of a subscription, as the steps so far define it, or nil.
+func (p *planner) queueOf(sub *objdef.Def) *objdef.Def {
+	d := p.scratch.Definition(qmgr.Key{Class: objdef.ClassQueue, Name: sub.Get("DEST")})
+	if d != nil && d.Kind != "QLOCAL" {
+		d = p.scratch.Definition(qmgr.Key{Class: objdef.ClassQueue, Name: cmp.Or(d.Get("TARGET"), d.Get("XMITQ"), d.Get("RQMNAME"))})
 	}
-	if err != nil || sub.Yes("REQONLY") || dest == nil || dest.Queue == nil {
+	if d == nil || d.Kind != "QLOCAL" {
+		return nil
+	}
+	return d
+}
+
+// retainedMayOverflow reports whether more retained publications match a subscription's topic than its queue has space for.
+func (s *Service) retainedMayOverflow(sub, queue *objdef.Def) bool {
+	filter, err := pubsub.ParseFilter(sub.SubExtra().Topic, qmgr.SubScheme(sub))
+	if err != nil || sub.Yes("REQONLY") {
 		return false
 	}
-	space := int(dest.Def().Int("MAXDEPTH")) - dest.Queue.Use().Depth
+	space := int(queue.Int("MAXDEPTH"))
+	if live := s.manager.Lookup(objdef.ClassQueue, queue.Name); live != nil && live.Queue != nil {
+		space -= live.Queue.Use().Depth
+	}
 	for range s.manager.Topics().AllRetained(filter) {
 		if space--; space < 0 {
 			return true
