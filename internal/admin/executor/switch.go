@@ -113,7 +113,8 @@ func (w *switching) prepare(x *Request) *attr.Reply {
 
 // define gives an object the definition of a DEFINE or ALTER command.
 func (w *switching) define(x *Request, s *switched) (refusal *attr.Reply) {
-	old, d := s.Def, s.Def
+	old := s.Def
+	var d *objdef.Def
 	if old == nil {
 		if d, refusal = x.baseDef(); refusal != nil {
 			return refusal
