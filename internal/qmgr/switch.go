@@ -69,6 +69,11 @@ func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *pu
 		}
 	}
 	before := subs.predecessorsOf(w.leaving)
+	if len(w.topics) == 0 { // then it need not prolong the pause
+		if refused, err = w.admit(ctx, entries); err != nil {
+			return refused, err
+		}
+	}
 
 	if err := pause.Begin(ctx); err != nil {
 		return nil, err
@@ -76,9 +81,11 @@ func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *pu
 	if refused, err = w.dropManagedQueues(ctx); err != nil {
 		return refused, err
 	}
-	change.OnAbort(w.moveTopics())
-	if refused, err = w.admit(ctx, entries); err != nil {
-		return refused, err
+	if len(w.topics) > 0 {
+		change.OnAbort(w.moveTopics())
+		if refused, err = w.admit(ctx, entries); err != nil {
+			return refused, err
+		}
 	}
 	return w.exchange(entries, before)
 }
@@ -150,7 +157,7 @@ func (w *switching) dropManagedQueues(ctx context.Context) (*Replacement, error)
 	return nil, nil
 }
 
-// prepare completes the definition of a new subscription, and returns its entry for the tree. One that takes the name of another
+// prepare adds the definition of a new subscription to the change, and returns its entry for the tree. One that takes the name of another
 // also keeps its SUBID, its generated DESTCORL and its managed queue.
 func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
 	d, old := r.Def, r.Object.Def()
@@ -173,7 +180,18 @@ func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
 	if getsRetained(s) {
 		s.Owner.(*subState).start.Store(newSubStart(nil))
 	}
+	w.number(s, d)
+	w.change.Create(r.Object, d)
 	return s, nil
+}
+
+// number makes a new subscription the youngest. The number is stored, because after a restart it says whether a prepared branch has a
+// copy for the subscription.
+func (w *switching) number(s *pubsub.Sub, d *Def) {
+	extra := d.SubExtra()
+	extra.Born = w.subs.serial.Add(1)
+	d.SetSubExtra(extra)
+	s.Owner.(*subState).born = extra.Born
 }
 
 // admit checks the new subscriptions against the new topic objects, and creates the managed queues from the models that those name.
@@ -195,6 +213,7 @@ func (w *switching) admit(ctx context.Context, entries []*pubsub.Sub) (*Replacem
 			return r, err
 		}
 		entries[i].Owner.(*subState).cfg.Store(w.subs.parseConfig(r.Def))
+		w.change.Amend(r.Object, r.Def)
 	}
 	return nil, nil
 }
@@ -210,9 +229,11 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 	}
 	before.noteBehind()
 	var refused int
+	var overtaken bool
 	upTo, err := subs.retain.Subscribe(func(newest uint64) (_ uint64, err error) {
-		for _, s := range entries {
-			s.Owner.(*subState).born = subs.serial.Add(1)
+		overtaken = len(entries) > 0 && entries[0].Owner.(*subState).born <= newest // by a subscription that was created meanwhile
+		for i := 0; overtaken && i < len(entries); i++ {
+			w.number(entries[i], w.coming[i].Def)
 		}
 		before.after, before.upTo = newest, youngestOf(entries)
 		subs.lastSwitch.Store(before)
@@ -231,9 +252,9 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 	}
 	w.change.OnAbort(func() { subs.tree.Revert(old, entries) })
 	for i, r := range w.coming {
-		extra := r.Def.SubExtra()
-		extra.Born = entries[i].Owner.(*subState).born // after a restart, this says whether a prepared branch has a copy for it
-		r.Def.SetSubExtra(extra)
+		if overtaken {
+			w.change.Amend(r.Object, r.Def)
+		}
 		before.passOnMissed(entries[i])
 		if err := w.complete(r.Object, r.Def, nil, upTo); err != nil {
 			w.announceRest(entries[i+1:])

@@ -93,7 +93,10 @@ func BenchmarkSwitch(b *testing.B) {
 	const subscriptions = 10_000
 	n := testnet.Start(b, "QM1", testnet.Options{Process: true})
 	base := export(n)
-	n.Apply(base+generation(0, subscriptions), apply.Run, true)
+	script := func(g int) string {
+		return base + strings.Replace(generation(g, subscriptions), fmt.Sprintf("GEN.%d.T", g), "T", 1)
+	}
+	n.Apply(script(0), apply.Run, true)
 	c, g := n.Connect(), 0
 	var waits []time.Duration
 	for b.Loop() {
@@ -111,7 +114,7 @@ func BenchmarkSwitch(b *testing.B) {
 			}
 		})
 		g++
-		report := n.Apply(base+generation(g, subscriptions), apply.Run, true)
+		report := n.Apply(script(g), apply.Run, true)
 		stop.Store(true)
 		running.Wait()
 		if waits = append(waits, longest); report.Failed() {
