@@ -21,7 +21,7 @@ func TestAWildcardForTheFirstLevelLeadsToMatch(t *testing.T) {
 	t.Cleanup(func() { testnet.KillAll(r.data) })
 	r.must("qmgrd start QM1 --create --detach", "")
 	r.wantHint("qmgrd topics QM1 +", "--match")
-	r.wantHint("qmgrd topics QM1 +/state", "'/state'")
+	r.wantHint("qmgrd topics QM1 +/state", "--match '+/state'")
 }
 
 func TestAForgottenAtSignGetsAHint(t *testing.T) {

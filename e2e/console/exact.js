@@ -170,6 +170,30 @@ test("a remedy clears the form that the table shows, and spares another applicat
   assert.deepEqual(retained.match(/TOPICSTR\(ship.*?\)/g), ['TOPICSTR(ship/config/eu)']);
 });
 
+test("a row's button clears what the row counts, for one application and for a crowd, and its dialog lists every topic", async () => {
+  /** @param {string} appl @param {string} topic */
+  const retain = (appl, topic) => page.request.post(`${qm.url}/qmgrd/publish?retain=yes&appl=${appl}&topic=${topic}`,
+    { data: Buffer.from('\0\0\0\x01x'), headers });
+  for (let i = 1; i <= 1003; i++) await retain('devices', `dev${i}/state`);
+  for (const topic of ['line2/state', 'dev7/state']) await retain('scada', topic);
+  for (let i = 1; i <= 30; i++) await retain(`meter${i}`, `meters/${i}/kwh`);
+  await open(page, 'topics');
+  await page.click('tr:has(a:text-is("+/state")):has-text("1,002") button');
+  await see(page, 'dialog', 'Clear 1,002 retained', "CLEAR TOPICSTR('+/state') CLRTYPE(RETAINED) APPLNAME('devices')");
+  await page.click('dialog summary:text-is("Show the 1,002 topics")');
+  await page.click('dialog button:text-is("Show more topics")');
+  await page.locator('dialog button:text-is("Show more topics")').waitFor({ state: 'hidden' });
+  const listed = (await page.innerText('[aria-label="Selected topics"]')).trim().split('\n');
+  assert.deepEqual([new Set(listed).size, listed.includes('dev7/state')], [1002, false]);
+  await confirm();
+  await page.keyboard.press('Escape');
+  await page.click('tr:has(a:text-is("meters/+/kwh")) button');
+  await see(page, 'dialog', 'Clear 30 retained', '30 clients');
+  await confirm();
+  const retained = qm.mqsc("DISPLAY TPSTATUS('#') WHERE(RETAINED EQ YES)").match(/(?<=TOPICSTR\()(dev|line|meters).*?(?=\))/g);
+  assert.deepEqual(retained?.sort(), ['dev7/state', 'line2/state']);
+});
+
 test("without a DEADQ, a fast channel's undeliverable messages are shown as dead letters and retried", async () => {
   const sender = new Manager('DEPOT'), last = 'SYSTEM.DEAD.LETTER.QUEUE';
   qm.mqsc('DEFINE CHANNEL(DEPOT.SHOP) CHLTYPE(RCVR)');

@@ -136,7 +136,7 @@ test('a form keeps its edits after a refusal and after another action, until the
 test('a remedy states one number while the leak grows, and another never opens in its place', async () => {
   for (const n of [1, 2]) await retain(`gauges/${n}`);
   await page.uncheck('text=Live');
-  await visit('topics?topic=gauges', 'Topics');
+  await visit('topics?topic=gauges&match=%2B', 'Topics');
   await see(page, 'button', 'Clear 2 retained publications');
   await retain('gauges/3');
   await press('Clear 2 retained publications');
@@ -149,25 +149,29 @@ test('a remedy states one number while the leak grows, and another never opens i
   await page.check('text=Live');
 });
 
-test('a leak on the first level has a button for its remedy, and a cleared branch goes without an error', async () => {
+test('a leak on the first level has a button once it has a pattern, and a cleared branch goes without an error', async () => {
   for (let i = 0; i < 40; i++) await retain(`cart.${i}.total`);
   await retain('cart.config');
   await visit('topics', 'Topics');
-  await page.click('button:has-text("Remedy for branches such as")');
-  await see(page, 'dialog', 'Clear 40 retained publications', "spares names of another form than most: 'cart.config'");
-  await confirm('Ran 40 commands');
+  await see(page, 'tbody tr:first-child', '41 branches');
+  assert.equal(await page.locator('tbody tr:first-child button').count(), 0);
+  await page.fill('[name=match]', 'cart.*.total');
+  await press('Clear…', 'tr:has-text("cart.*.total")');
+  await see(page, 'dialog', 'Clear 40 retained publications', "CLEAR TOPICSTR('cart.*.total') CLRTYPE(RETAINED) WSCHEMA(CHAR)");
+  await confirm('AMQ8758I');
   await close();
   await page.fill('[name=match]', 'config');
-  await press('Remedy for the matching branches…');
+  await press('Clear…', 'tr:has-text("*config*")');
   await see(page, 'dialog h2', 'Clear 1 retained publication');
   await close();
 
   for (const n of [1, 2]) await retain(`shelf/${n}`);
   qm.mqsc('ALTER QMGR TREELIFE(1)');
-  await visit('topics?topic=shelf', 'Topics');
+  await visit('topics?topic=shelf&match=%2B', 'Topics');
   await press('Clear 2 retained publications');
   await confirm('AMQ');
   await close();
+  await page.fill('[name=match]', '');
   await see(page, 'section', 'Nothing keeps this topic', 'Go up one level');
   assert.equal(await alerts(), '');
 });

@@ -93,7 +93,7 @@ test('on a phone, a leak on the first level has its share and leads to its remed
   for (let i = 0; i < 25; i++) qm.qmgrd('publish', [`cart.${i}.total`, '--retain'], '1');
   await page.setViewportSize({ width: 390, height: 844 });
   await open(page, 'topics');
-  await see(page, 'main', 'run qmgrd topics SHOP --match TEXT --remedy');
+  await see(page, 'main', "as in --match 'cart.*.total'", 'enter the pattern beside Sort by');
   assert.ok(await page.locator('meter.share').first().isVisible());
   await picture('topics');
 });

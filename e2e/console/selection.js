@@ -262,7 +262,7 @@ test('the remedy for retained publications is refused if there are more than it 
   /** @param {number} n */
   const retain = n => qm.qmgrd('publish', [`meters/${n}`, '--retain'], 'value');
   range(1, 2).forEach(retain);
-  await open(page, 'topics?topic=meters');
+  await open(page, 'topics?topic=meters&match=%2B');
   await press('Clear 2 retained publications');
   await refusedUntilRaised(() => retain(3));
 });
@@ -271,7 +271,7 @@ test('a remedy keeps to the number in its dialog, which counts the branch again'
   /** @param {number} n */
   const retain = n => qm.qmgrd('publish', [`gauges/${n}`, '--retain'], 'value');
   range(1, 2).forEach(retain);
-  await open(page, 'topics?topic=gauges');
+  await open(page, 'topics?topic=gauges&match=%2B');
   await page.route('**/qmgrd/branches?*commands=yes*', route => {
     retain(3);
     return route.continue();
@@ -290,7 +290,7 @@ test('the subscriptions of a remedy share its number', async () => {
     qm.mqsc(`CLEAR TOPICSTR('sessions/${n}') CLRTYPE(RETAINED)`);
     qm.qmgrd('publish', [`sessions/${n}`], 'waiting');
   }
-  await open(page, 'topics?topic=sessions');
+  await open(page, 'topics?topic=sessions&match=%2B');
   await press('Delete 2 durable subscriptions and 2 messages');
   await see(page, 'dialog button', 'up to 2 messages');
   qm.qmgrd('publish', ['sessions/1'], 'late');

@@ -40,9 +40,10 @@ test('branches are ranked, sorted and searched', async () => {
   await picture('root');
   await press('select[name=sort]', 'ArrowDown');
   await see(page, 'tbody tr:first-child', 'orders/+/state', '61');
-  await press('[name=match]', 'S');
-  await page.keyboard.type('ESS');
-  await see(page, 'tbody tr:only-child', 'sessions/+', 'DEFINE SUB');
+  await press('[name=match]', 's');
+  await page.keyboard.type('ess');
+  await see(page, 'tbody tr:only-child', '*sess*', 'DEFINE SUB');
+  await see(page, 'section a', 'sessions/24');
 });
 
 test('a retained publication shows its value, age and publisher as text', async () => {
@@ -60,8 +61,9 @@ test('a branch that retained publications keep offers to clear them, and not to 
   await picture('branch');
   await press('td a:text-is("orders/+/state")');
   await see(page, 'td a', 'orders/29/state');
+  await open(page, 'topics?topic=orders');
   await press('button:text-is("Clear 30 retained publications")');
-  await see(page, 'dialog', "Removes 30 retained publications (120 B) from 'orders/#' on SHOP");
+  await see(page, 'dialog', "Removes 30 retained publications (120 B) from 'orders/+/state' of qmgrd on SHOP");
   await picture('remedy');
   await press('dialog button.primary');
   await press('dialog button:text-is("Close")');
@@ -71,6 +73,7 @@ test('a branch that retained publications keep offers to clear them, and not to 
 test('abandoned subscriptions are deleted together', async () => {
   await open(page, 'topics?topic=sessions');
   await press('button:text-is("Delete 25 durable subscriptions")');
+  await see(page, 'dialog pre', "DELETE SUB('S0')", "DELETE SUB('S9')");
   await press('dialog button.primary');
   await press('dialog button:text-is("Close")');
   await see(page, 'section', '26 topics: 25 unused');

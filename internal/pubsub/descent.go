@@ -140,20 +140,3 @@ func (d *descent) pause() {
 		d.path[i].node = n
 	}
 }
-
-// LeafHolders returns the subscriptions of the topics in a branch that have no children, and the connection of each of their publishers.
-func (t *Tree) LeafHolders(ctx context.Context, branch BranchID) (subs []*Sub, publishers []string) {
-	d := descent{t: t, ctx: ctx, from: branch}
-	var visit func(*Node)
-	visit = func(n *Node) {
-		if e := t.mem.extOf(n); e != nil && n.kids == 0 {
-			subs = append(append(subs, e.subs...), e.wild...)
-			for _, p := range e.pubs {
-				publishers = append(publishers, p.conn)
-			}
-		}
-		d.children(visit)
-	}
-	d.run(visit)
-	return subs, publishers
-}

@@ -22,10 +22,15 @@ const (
 	KeptByPublisher  Keeper = "publishers"
 	KeptByObject     Keeper = "objects"
 	KeptByTreeLife   Keeper = "treelife"
+	// KeptByChildren is for a row whose topics all have children, which the row does not count.
+	KeptByChildren Keeper = "children"
 )
 
 // keepers is in the order of Counts.holders. Of equal reasons, the first is the main one.
 var keepers = [...]Keeper{KeptByRetained, KeptByDurable, KeptByNondurable, KeptByProxy, KeptByPublisher, KeptByObject, KeptByTreeLife}
+
+// removable lists the holders that a command can remove from a Selection. It is in the order of Counts.removable.
+var removable = [...]Keeper{KeptByRetained, KeptByDurable, KeptByNondurable, KeptByPublisher}
 
 // Counts are those of a topic and of all topics below it. A wildcard subscription counts at the topic before its first wildcard.
 type Counts struct {
@@ -48,6 +53,13 @@ func (c *Counts) Subscriptions() int64 { return c.Durable + c.Nondurable + c.Pro
 func (c *Counts) holders() [len(keepers)]int64 {
 	return [...]int64{c.Retained, c.Durable, c.Nondurable, c.Proxies, c.Publishers, c.Objects, c.Unused}
 }
+
+func (c *Counts) removable() [len(removable)]int64 {
+	return [...]int64{c.Retained, c.Durable, c.Nondurable, c.Publishers}
+}
+
+// has reports whether there is a Removable holder of one kind.
+func (c *Counts) has(k Keeper) bool { return c.removable()[k.kind()] > 0 }
 
 // Add adds the counts of another branch.
 func (c *Counts) Add(o *Counts) {
@@ -80,6 +92,7 @@ type Share struct {
 	Last        time.Time `json:"last,omitzero"` // zero if all were loaded at the start
 
 	second uint32
+	held   [len(removable)]int32 // of Topics, those that have each kind of holder
 }
 
 // Crowd sums the applications that have each added less than a tenth of a branch's new topics, as MQTT clients with one topic each do.
@@ -141,12 +154,16 @@ type tally struct {
 	focus    string // see BranchRow.MostlyIn
 	rank     int64
 	usual    *vote // of a folded row, if most of its branches have one shape
+
+	heldLevels [len(removable)]uint16   // has a bit for each depth, up to patternLevels, at which a topic has the holder
+	heldLeaves [patternLevels + 1]int32 // by depth, the topics that have a Removable holder and no children
+	selection  *Selection               // of a row that counts exactly its holders
 }
 
 // reset keeps the memory.
 func (t *tally) reset() {
-	t.Counts, t.kept = Counts{}, [len(keepers)]int64{}
-	t.shares, t.index, t.depth, t.branches = t.shares[:0], nil, 0, 1
+	t.Counts, t.kept, t.heldLeaves = Counts{}, [len(keepers)]int64{}, [patternLevels + 1]int32{}
+	t.shares, t.index, t.depth, t.branches, t.heldLevels = t.shares[:0], nil, 0, 1, [len(removable)]uint16{}
 }
 
 func (t *tally) addName(depth int, name []byte, differ bool) {
@@ -162,9 +179,57 @@ func (t *tally) addName(depth int, name []byte, differ bool) {
 	c.differ = c.differ || differ || !bytes.Equal(c.name, name)
 }
 
-func (t *tally) addShare(application string, topics, lastDay int64, second uint32) {
-	s := t.shareOf(application)
-	s.Topics, s.LastDay, s.second = s.Topics+topics, s.LastDay+lastDay, max(s.second, second)
+// topicFigures are the figures of one topic alone.
+type topicFigures struct {
+	Counts
+	application string // "" for the root
+	second      uint32 // of its origin
+	frees       bool   // removing its holders would free it, because it has no children
+}
+
+// held reports whether there is a Removable holder.
+func (c *Counts) held() bool { return c.Retained+c.Durable+c.Nondurable+c.Publishers > 0 }
+
+// addTopic counts one topic. chain counts it and those of its ancestors that lead only to it.
+func (t *tally) addTopic(own *topicFigures, chain int64) {
+	t.Add(&own.Counts)
+	if own.application != "" {
+		s := t.shareOf(own.application)
+		s.Topics, s.LastDay, s.second = s.Topics+1, s.LastDay+own.LastDay, max(s.second, own.second)
+		if own.held() {
+			for kind, holders := range own.removable() {
+				s.held[kind] += int32(min(holders, 1))
+			}
+		}
+	}
+	if !own.frees {
+		return
+	}
+	holders := own.holders()
+	if !own.held() && own.Proxies+own.Objects == 0 { // also during an MQPUT1
+		holders = (&Counts{Unused: 1}).holders()
+	}
+	for i, count := range holders {
+		t.kept[i] += min(count, 1) * chain
+	}
+}
+
+// noteHeld records the depth of a topic that has a Removable holder.
+func (t *tally) noteHeld(depth int, own *topicFigures) {
+	for kind, holders := range own.removable() {
+		t.heldLevels[kind] |= uint16(min(holders, 1)) << depth
+	}
+	if own.frees {
+		t.heldLeaves[depth]++
+	}
+}
+
+func (t *tally) addShare(o *Share) {
+	s := t.shareOf(o.Application)
+	s.Topics, s.LastDay, s.second = s.Topics+o.Topics, s.LastDay+o.LastDay, max(s.second, o.second)
+	for kind, topics := range o.held {
+		s.held[kind] += topics
+	}
 }
 
 func (t *tally) shareOf(application string) *Share {
@@ -189,19 +254,30 @@ func (t *tally) shareOf(application string) *Share {
 func (t *tally) merge(o *tally) {
 	t.Add(&o.Counts)
 	t.branches, t.rank = t.branches+o.branches, t.rank+o.rank
+	for kind, levels := range o.heldLevels {
+		t.heldLevels[kind] |= levels
+	}
+	for depth := range o.depth {
+		t.heldLeaves[depth] += o.heldLeaves[depth]
+	}
 	for i, n := range o.kept {
 		t.kept[i] += n
 	}
 	for i := range o.shares {
-		s := &o.shares[i]
-		t.addShare(s.Application, s.Topics, s.LastDay, s.second)
+		t.addShare(&o.shares[i])
 	}
 	for i := range o.depth {
 		t.addName(i, o.names[i].name, o.names[i].differ)
 	}
 }
 
-func (t *tally) keeper() Keeper { return keepers[slices.Index(t.kept[:], slices.Max(t.kept[:]))] }
+func (t *tally) keeper() Keeper {
+	most := slices.Max(t.kept[:])
+	if most == 0 {
+		return KeptByChildren
+	}
+	return keepers[slices.Index(t.kept[:], most)]
+}
 
 func largerShare(a, b Share) int {
 	return cmp.Or(cmp.Compare(b.Topics, a.Topics), strings.Compare(a.Application, b.Application))

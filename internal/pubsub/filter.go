@@ -43,6 +43,10 @@ const (
 type Filter struct {
 	only Subset // nil unless the filter comes from Within
 
+	// These two are those of a Selection.
+	application string
+	keptBy      Keeper
+
 	text   string // as written
 	scheme Scheme
 	// exact is the topic string meant, when wild is false.

@@ -150,9 +150,9 @@ func (m *family) rank() int64 {
 	return sum
 }
 
-// rows returns up to limit tallies, largest first, and then one for all others.
-func (f *folder) rows(limit int) (rows []*tally) {
-	others := new(tally)
+// rows returns the tallies that can be rows, and the sum of the branches that have none.
+func (f *folder) rows() (rows []*tally, others *tally) {
+	others = new(tally)
 	if !f.unfolded {
 		f.joinCrowds()
 	}
@@ -166,12 +166,14 @@ func (f *folder) rows(limit int) (rows []*tally) {
 			rows = append(rows, m.fold()...)
 		}
 	}
-	slices.SortFunc(rows, largerTally)
+	return rows, others
+}
+
+// largestRows returns up to limit tallies, largest first, and adds the remaining ones to others.
+func largestRows(rows []*tally, others *tally, limit int) []*tally {
+	slices.SortStableFunc(rows, largerTally)
 	for ; len(rows) > limit; rows = rows[:len(rows)-1] {
 		others.merge(rows[len(rows)-1])
-	}
-	if others.branches > 0 {
-		rows = append(rows, others)
 	}
 	return rows
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Node is one level of one topic: 56 bytes without a pointer (slab). Whatever few nodes have is in ext.
-// self, parent, origin and the name never change; everything else is guarded by Tree.mu.
+// self, parent and the name never change; everything else is guarded by Tree.mu.
 type Node struct {
 	ref    RetainedRef
 	self   uint32 // its number; the root's is 0

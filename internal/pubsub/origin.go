@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // Who added each topic, and when. A node has room for one number, so the topics that one application adds in one second share a record.
+// A retained publication gives its topic to its publisher.
 
 const (
 	// maxAdders is how many applications are told apart. Later ones count as otherAdders until an earlier one has no topics left.
@@ -52,10 +54,43 @@ func (o *origins) secondOf(now time.Time) uint32 {
 
 // current returns the origin of the topics that an application adds now. The caller must charge one to it.
 func (o *origins) current(by string, now time.Time) uint32 {
-	a, second := o.adderNamed(cmp.Or(by, unnamedAdder)), o.secondOf(now)
 	if o.loading {
-		second = 0
+		return o.of(cmp.Or(by, unnamedAdder), 0)
 	}
+	return o.of(cmp.Or(by, unnamedAdder), o.secondOf(now))
+}
+
+// ApplicationName returns a name as PutApplName stores it, so that an application has the same name after a restart.
+func ApplicationName(name string) string {
+	return cmp.Or(strings.TrimRight(mqi.Cut(name, mqi.MQ_PUT_APPL_NAME_LENGTH), " "), unnamedAdder)
+}
+
+// applicationOf returns the application to which a topic belongs. The caller holds mu.
+func (t *Tree) applicationOf(n *Node) string {
+	if n == t.root {
+		return ""
+	}
+	return t.origins.adders.at(t.origins.at(n.origin).adder).name
+}
+
+// giveTo makes a topic that of an application. The topic keeps its age. The caller holds mu for writing.
+func (t *Tree) giveTo(n *Node, by string) {
+	by, before := ApplicationName(by), t.applicationOf(n)
+	if n == t.root || by == before {
+		return
+	}
+	second, nameLength := t.origins.at(n.origin).second, len(t.mem.name(n))
+	t.origins.release(n.origin, nameLength)
+	n.origin = t.origins.of(by, second)
+	t.origins.charge(n.origin, nameLength)
+	if t.applicationOf(n) != before {
+		t.changes++
+	}
+}
+
+// of returns an origin for an application and a second. The caller must charge a topic to it.
+func (o *origins) of(application string, second uint32) uint32 {
+	a := o.adderNamed(application)
 	if a.newest == 0 || o.at(a.newest).second != second {
 		a.newest, _ = o.add()
 		*o.at(a.newest) = origin{adder: a.number, second: second}

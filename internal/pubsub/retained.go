@@ -59,7 +59,7 @@ type Retention struct {
 	Ref     RetainedRef
 	Expires time.Time // zero: never
 	Size    int       // of the body and the properties
-	By      string    // the publishing application; needed only if the topic may be missing
+	By      string    // the publishing application, to which the topic then belongs
 }
 
 // SetRetained notes a topic's retained publication, in place of an earlier one, whose number it returns. The publication has been
@@ -70,7 +70,7 @@ func (t *Tree) SetRetained(topic string, r Retention) (old RetainedRef, had bool
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n, _ := t.hold(topic, topic != "", r.By)
+	n, _ := t.hold(topic, topic != "", ApplicationName(r.By))
 	old, had = t.setRetained(n, r)
 	t.unuse(n)
 	return old, had, nil
@@ -104,6 +104,7 @@ func (t *Tree) setRetained(n *Node, r Retention) (old RetainedRef, had bool) {
 	t.retainedData += int64(r.Size) - int64(n.detail)
 	n.ref, n.detail = r.Ref, uint32(r.Size)
 	t.setExpiry(n, r.Expires)
+	t.giveTo(n, r.By)
 	return old, had
 }
 

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -30,10 +29,9 @@ const (
 type SurveyQuery struct {
 	BranchID
 	Measure  Measure
-	Limit    int    // of the rows, at least 1; one more sums the others
-	Match    string // lists only the children whose names contain this, in any case. With a /, it is sought in their patterns
+	Limit    int // of the rows, at least 1; one more sums the others
 	Unfolded bool
-	Names    bool // set Survey.Matches
+	Select   bool // gives each row a Selection if one fits
 }
 
 // BranchRow describes one branch, or several siblings together.
@@ -50,25 +48,20 @@ type BranchRow struct {
 	Example      string  `json:"example,omitempty"`  // the topic of one of several branches that has Pattern
 	AnyBranch    string  `json:"-"`                  // the topic of one of several branches, of whatever form
 	Crowd        Crowd   `json:"-"`
-}
 
-// MatchedBranch is a child that SurveyQuery.Match has selected.
-type MatchedBranch struct {
-	Topic           string
-	KeptBy          Keeper
-	Retained, Bytes int64
+	// Selection has exactly the holders that the row counts of the kind KeptBy. It is nil if no command could remove just those.
+	Selection *Selection `json:"selection,omitempty"`
 }
 
 // Survey is a branch and its children.
 type Survey struct {
 	Time  time.Time   `json:"time"`
 	Exact bool        `json:"exact"` // false if the tree changed while it was counted
-	Total BranchRow   `json:"total"` // Match does not affect it
+	Total BranchRow   `json:"total"`
 	Rows  []BranchRow `json:"rows"`
 	Form  string      `json:"-"` // of the longest topic strings in the whole branch
 
-	Matches []MatchedBranch `json:"-"` // all of them, whatever the Limit
-	Matched BranchRow       `json:"-"` // their sum
+	Topics []string `json:"selectedTopics,omitempty"` // see SurveySelection
 }
 
 type surveyor struct {
@@ -77,6 +70,11 @@ type surveyor struct {
 	now     time.Time
 	second  uint32
 	current *tally
+}
+
+func (t *Tree) newSurveyor(ctx context.Context, q SurveyQuery) *surveyor {
+	now := t.clk.Now()
+	return &surveyor{descent: descent{t: t, ctx: ctx, from: q.BranchID}, measure: q.Measure, now: now, second: t.origins.secondOf(now)}
 }
 
 // Survey visits every topic of a branch. It returns nil if the branch does not exist or ctx has ended.
@@ -101,50 +99,47 @@ func (t *Tree) Overview() *Survey {
 }
 
 func (t *Tree) survey(ctx context.Context, q SurveyQuery, keep int) *Survey {
-	total, now := new(tally), t.clk.Now()
-	s := surveyor{descent{t: t, ctx: ctx, from: q.BranchID}, q.Measure, now, t.origins.secondOf(now), total}
-	children, match := folder{keep: keep, unfolded: q.Unfolded}, bytes.ToLower([]byte(q.Match))
-	var matches []MatchedBranch
+	s, total, children := t.newSurveyor(ctx, q), new(tally), folder{keep: keep, unfolded: q.Unfolded}
+	var version uint64
 	found := s.run(func(n *Node) {
-		s.count(n, 1)
+		version = t.changes + t.gen.Load()
+		var own topicFigures
+		s.count(n, &own)
+		total.addTopic(&own, 1)
 		s.current = new(tally)
 		s.children(func(child *Node) {
 			c := s.current
 			c.reset()
 			c.focus = s.visit(child, 0, 1).topic
 			c.rank = q.Measure(&c.Counts)
-			if !c.matches(match) {
-				total.merge(c)
-				return
-			}
-			if q.Names {
-				matches = append(matches, MatchedBranch{q.Prefix() + string(c.names[0].name), c.keeper(), c.Retained, c.Bytes})
-			}
 			s.current = children.add(c)
 		})
 	})
 	if !found || ctx.Err() != nil {
 		return nil
 	}
-	result := &Survey{Time: now, Exact: s.resumed == 0, Rows: []BranchRow{}, Matches: matches}
-	matched := new(tally)
-	for _, c := range children.rows(q.Limit) {
-		matched.merge(c)
+	result := &Survey{Time: s.now, Exact: s.resumed == 0, Rows: []BranchRow{}}
+	rows, others := children.rows()
+	rows = largestRows(rows, others, q.Limit)
+	for _, c := range rows {
+		total.merge(c)
+	}
+	total.merge(others)
+	if q.Select {
+		rows, others = s.selectRows(rows, others, folder{keep: keep, unfolded: q.Unfolded})
+		rows = largestRows(rows, others, q.Limit)
+		result.Exact = t.version() == version
+	}
+	if others.branches > 0 {
+		rows = append(rows, others)
+	}
+	for _, c := range rows {
 		result.Rows = append(result.Rows, s.row(c))
 	}
-	total.merge(matched)
-	result.Total, result.Matched = s.row(total), s.row(matched)
+	result.Total = s.row(total)
 	result.Form = result.Total.Pattern
 	result.Total.Topic, result.Total.Branches, result.Total.Pattern = q.Topic, 1, q.Prefix()+"#"
 	return result
-}
-
-// matches takes a text in lower case.
-func (t *tally) matches(text []byte) bool {
-	if bytes.IndexByte(text, '/') >= 0 {
-		return bytes.Contains(bytes.ToLower([]byte(t.pattern())), text)
-	}
-	return len(text) == 0 || bytes.Contains(bytes.ToLower(t.names[0].name), text)
 }
 
 // focus is the lowest topic that has most of a subtree, and its measure.
@@ -157,7 +152,12 @@ type focus struct {
 func (s *surveyor) visit(n *Node, depth int, chain int64) (most focus) {
 	c, m := s.current, &s.t.mem
 	c.addName(depth, m.name(n), false)
-	s.count(n, chain)
+	var own topicFigures
+	s.count(n, &own)
+	c.addTopic(&own, chain)
+	if own.held() {
+		c.noteHeld(min(depth, patternLevels), &own)
+	}
 	if n.kids == 0 {
 		return most
 	}
@@ -181,39 +181,29 @@ func (s *surveyor) visit(n *Node, depth int, chain int64) (most focus) {
 	return focus{m.topic(n), size}
 }
 
-// count adds one topic to the current tally.
-func (s *surveyor) count(n *Node, chain int64) {
-	own, c := Counts{Topics: 1}, s.current
-	if n != s.t.root {
-		from := s.t.origins.at(n.origin)
-		if from.second != 0 && from.second+60 > s.second {
-			own.LastMinute = 1
-		}
-		if from.second != 0 && from.second+24*60*60 > s.second {
-			own.LastDay = 1
-		}
-		c.addShare(s.t.origins.adders.at(from.adder).name, 1, own.LastDay, from.second)
+// count sets the figures of one topic in own, which must be zero.
+func (s *surveyor) count(n *Node, own *topicFigures) {
+	s.t.countAttached(n, &own.Counts)
+	own.Topics, own.application, own.second, own.frees = 1, s.t.applicationOf(n), s.t.origins.at(n.origin).second, n.kids == 0
+	if own.second != 0 && own.second+60 > s.second {
+		own.LastMinute = 1
 	}
+	if own.second != 0 && own.second+24*60*60 > s.second {
+		own.LastDay = 1
+	}
+	s.work += int(own.Subscriptions())
+}
+
+// countAttached counts what is attached to one topic in own, which must be zero. The caller holds mu.
+func (t *Tree) countAttached(n *Node, own *Counts) {
 	if n.retained() {
 		own.Retained, own.Bytes = 1, int64(n.detail)
 	}
 	if n.unused() {
 		own.Unused = 1
 	}
-	if e := s.t.mem.extOf(n); e != nil {
-		e.count(&own)
-		s.work += int(own.Subscriptions())
-	}
-	c.Add(&own)
-	if n.kids != 0 { // removing its holders would free nothing
-		return
-	}
-	holders := own.holders()
-	if n.ext == 0 && !n.retained() { // also during an MQPUT1
-		holders = (&Counts{Unused: 1}).holders()
-	}
-	for i, count := range holders {
-		c.kept[i] += min(count, 1) * chain
+	if n.ext != 0 {
+		t.mem.extOf(n).count(own)
 	}
 }
 
@@ -239,16 +229,17 @@ func (e *ext) count(c *Counts) {
 // row ends the use of a tally.
 func (s *surveyor) row(t *tally) BranchRow {
 	slices.SortFunc(t.shares, largerShare)
-	r := BranchRow{Topic: s.from.Topic, Branches: t.branches, Pattern: s.from.Prefix() + t.pattern(), Size: s.measure(&t.Counts),
+	r := BranchRow{Topic: s.topicOf(t), Branches: t.branches, Pattern: s.patternOf(t), Size: s.measure(&t.Counts),
 		Counts: t.Counts, KeptBy: t.keeper(), Applications: len(t.shares), MostlyIn: t.focus, Crowd: t.crowd(),
-		AddedBy: append([]Share{}, t.shares[:min(len(t.shares), maxShares)]...)}
-	if t.branches == 1 {
-		r.Topic = s.from.Prefix() + string(t.names[0].name)
-	} else if t.branches > 1 {
+		AddedBy: append([]Share{}, t.shares[:min(len(t.shares), maxShares)]...), Selection: t.selection}
+	if t.branches > 1 {
 		r.AnyBranch = s.from.Prefix() + string(t.names[0].name)
 	}
 	if t.usual != nil && t.branches > 1 {
-		r.Pattern, r.Example = s.from.Prefix()+"+"+string(t.usual.shape), s.from.Prefix()+string(t.usual.example)
+		r.Example = s.from.Prefix() + string(t.usual.example)
+	}
+	if t.selection != nil {
+		r.Pattern, r.KeptBy = t.selection.Pattern, t.selection.KeptBy
 	}
 	for i := range r.AddedBy {
 		s.setLast(&r.AddedBy[i])
@@ -257,28 +248,26 @@ func (s *surveyor) row(t *tally) BranchRow {
 	return r
 }
 
+// topicOf returns the topic of a tally's only branch, or else the parent of its branches.
+func (s *surveyor) topicOf(t *tally) string {
+	if t.branches == 1 {
+		return s.from.Prefix() + string(t.names[0].name)
+	}
+	return s.from.Topic
+}
+
+// patternOf returns the form of a tally's longest topic strings. That of a folded row is the form of most of its branches.
+func (s *surveyor) patternOf(t *tally) string {
+	if t.usual != nil && t.branches > 1 {
+		return s.from.Prefix() + "+" + string(t.usual.shape)
+	}
+	return s.from.Prefix() + t.pattern()
+}
+
 func (s *surveyor) setLast(share *Share) {
 	if share.second != 0 {
 		share.Last = clock.FromTicks(s.t.origins.epoch+int64(share.second-1)*int64(time.Second), s.now)
 	}
-}
-
-// RetainedShares counts the retained publications that a clear with a filter would remove, by the application that added their topic.
-func (t *Tree) RetainedShares(ctx context.Context, f *Filter) (byApplication map[string]int64, bytes int64) {
-	byApplication = map[string]int64{}
-	for p := (Page{}); !p.Done() && ctx.Err() == nil; {
-		now := t.clk.Now().UnixNano()
-		t.mu.RLock()
-		p = t.walk(f, p, func(n *Node, _, _ int) (int, bool) {
-			if t.mem.hasRetained(n, now) {
-				byApplication[t.origins.adders.at(t.origins.at(n.origin).adder).name]++
-				bytes += int64(n.detail)
-			}
-			return 0, false
-		})
-		t.mu.RUnlock()
-	}
-	return byApplication, bytes
 }
 
 // UnusedCount is the number of unused topics.

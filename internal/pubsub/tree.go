@@ -203,7 +203,7 @@ func (t *Tree) OpenPublisher(topic, conn, by string) (*PubHandle, error) {
 	if err := t.admit(topic, topic != ""); err != nil {
 		return nil, err
 	}
-	n, created := t.hold(topic, topic != "", by)
+	n, created := t.hold(topic, topic != "", ApplicationName(by))
 	e := t.mem.needExt(n)
 	p := &PubHandle{conn: conn, node: n, pos: len(e.pubs), created: created}
 	e.pubs = append(e.pubs, p)
@@ -223,7 +223,7 @@ func (t *Tree) OpenBriefly(topic, by string) (*PubHandle, error) {
 			return nil, err
 		}
 	}
-	n, created := t.hold(topic, topic != "", by)
+	n, created := t.hold(topic, topic != "", ApplicationName(by))
 	t.brief++
 	return &PubHandle{node: n, brief: true, created: created}, nil
 }

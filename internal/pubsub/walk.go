@@ -150,7 +150,7 @@ func (w *walker) self(n *Node, matches bool) bool {
 		w.off = -2
 	}
 	w.visits--
-	if matches && (w.f.only == nil || w.f.only.Has(w.t.mem.topic(n))) {
+	if matches && w.t.admits(w.f, n) && (w.f.only == nil || w.f.only.Has(w.t.mem.topic(n))) {
 		gave, more := w.emit(n, from, w.rows)
 		w.rows -= gave
 		if more {

@@ -77,7 +77,7 @@ func (l *DiscardLimit) checkArrivalsLocked(q *Queue) error {
 
 // checkRetained returns a DiscardLimitError if a publication was not counted, even if it has replaced one that was.
 func (l *DiscardLimit) checkRetained(at pubsub.RetainedAt) error {
-	if l.Counted != nil && retain.Number(at.Ref) > l.Counted.Retained {
+	if l != nil && l.Counted != nil && retain.Number(at.Ref) > l.Counted.Retained {
 		return DiscardLimitError{DiscardLimit: *l, Late: true}
 	}
 	return nil
@@ -88,45 +88,4 @@ func (l *DiscardLimit) Use(n int) {
 	if l != nil {
 		l.Used += n
 	}
-}
-
-// ClearRetainedWithin is ClearRetained within a limit. It leaves the publications beyond that, and then returns a DiscardLimitError.
-func (subs *Subscriptions) ClearRetainedWithin(f *pubsub.Filter, limit *DiscardLimit) error {
-	if limit == nil {
-		return subs.ClearRetained(f)
-	}
-	for at := range subs.tree.AllRetained(f) { // so that a refusal normally leaves all of them
-		if err := limit.checkRetained(at); err != nil {
-			return err
-		}
-	}
-	return subs.clearRetainedBy(f, func(f *pubsub.Filter) error { return subs.removeCountedBodies(f, limit) })
-}
-
-// removeCountedBodies commits in parts, because the bulk clear of removeBodies would include publications that arrive meanwhile.
-func (subs *Subscriptions) removeCountedBodies(f *pubsub.Filter, limit *DiscardLimit) error {
-	var part []*retain.Change
-	commit := func() error {
-		if err := limit.Check(len(part)); err != nil || len(part) == 0 {
-			return err
-		}
-		if err := subs.m.commit(&uow{effects: effects{retained: part}}); err != nil {
-			return err
-		}
-		limit.Use(len(part))
-		part = nil
-		return nil
-	}
-	for at := range subs.tree.AllRetained(f) {
-		if err := limit.checkRetained(at); err != nil {
-			return err
-		}
-		part = append(part, &retain.Change{Topic: at.Topic})
-		if len(part) >= clearOneByOne {
-			if err := commit(); err != nil {
-				return err
-			}
-		}
-	}
-	return commit()
 }

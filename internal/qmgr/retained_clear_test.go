@@ -198,12 +198,31 @@ func TestClearRetainedStopsAtItsLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	limit := &DiscardLimit{Max: 7}
-	err = r.m.subs.ClearRetainedWithin(filter, limit)
+	_, err = r.m.subs.ClearRetained(filter, limit)
 	if left := r.m.subs.CountRetained(filter); !errors.As(err, new(DiscardLimitError)) || limit.Used != 6 || left != 4 {
 		t.Fatalf("%v: %d removed, %d left", err, limit.Used, left)
 	}
-	err = r.m.subs.ClearRetainedWithin(filter, &DiscardLimit{Max: 4})
+	_, err = r.m.subs.ClearRetained(filter, &DiscardLimit{Max: 4})
 	if left := r.m.subs.CountRetained(filter); err != nil || left != 0 {
 		t.Fatalf("%v: %d left", err, left)
+	}
+}
+
+// A publication can be replaced after the clear has selected it, and before its part commits.
+func TestAClearInPartsLeavesAPublicationThatWasReplaced(t *testing.T) {
+	r := newRig(t, started, onDisk)
+	for i := range 4 {
+		r.pub(fmt.Sprint("a/", i), "old", mqi.MQPMO_RETAIN, persistent)
+	}
+	filter, err := pubsub.Selection{Pattern: "a/*", Characters: true}.Filter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	subs := &r.m.subs
+	selected := slices.Collect(subs.tree.AllRetained(filter))
+	r.pub("a/2", "new", mqi.MQPMO_RETAIN, persistent)
+	removed, err := subs.removeInParts(slices.Values(selected), nil, stageRemoval)
+	if _, stays := subs.tree.Retained("a/2"); err != nil || removed != 3 || !stays || len(inTable(t, r.m)) != 1 {
+		t.Fatalf("%v: %d removed, and the store has %q", err, removed, inTable(t, r.m))
 	}
 }

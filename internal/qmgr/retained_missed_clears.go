@@ -198,7 +198,7 @@ func (subs *Subscriptions) renewClear(topic string, retried missed.Stamp) (numbe
 func (subs *Subscriptions) forgetReplacedClears(f *pubsub.Filter) {
 	clears := &subs.catchUp.clears
 	for _, topic := range subs.clearedTopics(f, 0) {
-		if _, replaced := subs.tree.RetainedRefOf(topic); replaced {
+		if _, replaced := subs.tree.RetainedRefOf(topic); replaced && subs.tree.Selects(f, topic) {
 			clears.Forget(topic)
 		}
 	}

@@ -57,6 +57,9 @@ func (x *Request) needs(rule access.Rule) []access.Need {
 // topicNeeds returns the authority over a topic that a command on a subscription or a topic string needs.
 func (x *Request) topicNeeds(a auth.Auth) []access.Need {
 	topic, scheme := x.c.Name, pubsub.SchemeTopic
+	if x.c.Object == "TOPICSTR" && x.clearSelection().Characters {
+		topic, scheme = strings.ReplaceAll(topic, "%%", "%"), pubsub.SchemeChar
+	}
 	if x.c.Object == "SUB" {
 		name := x.c.Name
 		if x.c.Verb != "DEFINE" {

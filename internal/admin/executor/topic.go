@@ -3,6 +3,7 @@ package executor
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -10,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 const msgNothingMatched = "AMQ8977W"
@@ -74,10 +76,14 @@ func (x *Request) claimTopic(o *qmgr.Object, topic string) *attr.Reply {
 	return nil
 }
 
-// clearTopicStr runs CLEAR TOPICSTR, which removes the retained publications of every matching topic.
+// clearTopicStr runs CLEAR TOPICSTR, which removes the retained publications that its pattern and its APPLNAME select.
 func (x *Request) clearTopicStr() *attr.Reply {
 	x.c.MarkRead("CLRTYPE") // RETAINED is its only value
-	filter, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
+	selection := x.clearSelection()
+	if _, given := x.c.Get("APPLNAME"); given && selection.Application == "" {
+		return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, x.c.Name, "APPLNAME is blank; leave it out to clear for all applications")
+	}
+	filter, err := selection.Filter()
 	if err != nil {
 		return TopicRefused(err, x.c.Name)
 	}
@@ -87,38 +93,58 @@ func (x *Request) clearTopicStr() *attr.Reply {
 		live = scratch.live.Subscriptions()
 	}
 	limit := qmgr.DiscardLimitOf(x.ctx)
-	remove := func() error { return subs.ClearRetainedWithin(filter, limit) }
-	var topics []string
+	remove := func() (int, error) { return subs.ClearRetained(filter, limit) }
+	var topics []pubsub.RetainedAt
 	if x.clearsGlobally() {
 		topics = live.KnownTopics(filter)
 		if e := subs.MayClearGlobally(topics); e != nil {
 			return command.Conflict(mqi.RC(e.RC), x.c.Name, fmt.Sprintf("SCOPE(GLOBAL) cannot publish on topic %.200q: %s", e.Topic, e.Why))
 		}
-		remove = func() error { return subs.ClearGlobally(filter, topics) }
+		remove = func() (int, error) { return subs.ClearGlobally(filter, topics) }
 	}
-	n := live.CountRetained(filter)
 	if scratch != nil {
-		scratch.outcome.Discarded = n
+		scratch.outcome.Discarded = live.CountRetained(filter)
 		return x.Success(x.c.Name)
 	}
-	if err := limit.Check(n); err != nil {
-		return x.changeFailed(err)
-	}
-	if err := remove(); err != nil {
-		if limit != nil && limit.Used > 0 {
-			x.LogDiscard("TOPICSTR", x.c.Name, limit.Used)
+	if limit != nil {
+		if err := limit.Check(live.CountRetained(filter)); err != nil {
+			return x.changeFailed(err)
 		}
+	}
+	n, err := remove()
+	if n > 0 || err == nil && x.clearsGlobally() { // a global clear may discard on other queue managers only
+		x.logClear(selection, n)
+	}
+	switch {
+	case err != nil:
 		return x.changeFailed(err)
-	}
-	if !x.clearsGlobally() {
-		x.LogDiscard("TOPICSTR", x.c.Name, n)
-		return x.cleared(filter, n)
-	}
-	x.m.ChangeLog().ClearedGlobally(x.Actor(), x.c.Name, n)
-	if len(topics) == 0 {
+	case x.clearsGlobally() && len(topics) == 0:
 		return command.WithWarnings(x.cleared(filter, n), []attr.Message{{ID: msgNothingMatched}})
 	}
 	return x.cleared(filter, n)
+}
+
+// clearSelection returns what a CLEAR TOPICSTR selects.
+func (x *Request) clearSelection() pubsub.Selection {
+	return pubsub.Selection{Pattern: x.c.Name, Characters: command.ParamOf(x.c, "WSCHEMA") == "CHAR",
+		Application: strings.TrimRight(command.ParamOf(x.c, "APPLNAME"), " ")}
+}
+
+// logClear records a CLEAR TOPICSTR that has removed n publications here, with the options that say what it selected.
+func (x *Request) logClear(selection pubsub.Selection, n int) {
+	entry := changelog.Entry{Action: changelog.Discard, Type: "TOPICSTR", Name: x.c.Name, Messages: n}
+	if selection.Application != "" {
+		entry.Attributes = append(entry.Attributes, changelog.Attribute{Name: "APPLNAME", New: selection.Application})
+	}
+	if selection.Characters {
+		entry.Attributes = append(entry.Attributes, changelog.Attribute{Name: "WSCHEMA", New: "CHAR"})
+	}
+	if x.clearsGlobally() {
+		entry.Attributes = append(entry.Attributes, changelog.Attribute{Name: "SCOPE", New: "GLOBAL"})
+	} else {
+		x.CountRemoved(n)
+	}
+	x.m.ChangeLog().Record(x.Actor(), entry)
 }
 
 func (x *Request) clearsGlobally() bool {

@@ -19,6 +19,8 @@ func (x *Request) cleared(filter *pubsub.Filter, n int) *attr.Reply {
 		reply.Note = "Cleared 1 retained publication. " + then
 	case n > 1:
 		reply.Note = fmt.Sprintf("Cleared %d retained publications. %s", n, then)
+	case filter.ByApplication():
+		reply.Note = none + "Check the pattern, and compare APPLNAME with ADDED BY of qmgrd topics. Without quotes, it is folded to upper case."
 	case name == strings.ToUpper(name) && name != strings.ToLower(name):
 		reply.Note = none + "A topic string without quotes is folded to upper case."
 	case literal:

@@ -3803,6 +3803,8 @@ var attrs57 = []Attr{
 var attrs58 = []Attr{
 	{Name: "CLRTYPE", Type: TEnum, Syn: []string{"CLTRTYPE"}, Scope: "s0", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_TYPE", ID: mqi.MQIACF_CLEAR_TYPE, Required: true},
 	{Name: "SCOPE", Type: TEnum, Scope: "s0", Default: "LOCAL", Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_SCOPE", ID: mqi.MQIACF_CLEAR_SCOPE},
+	{Name: "APPLNAME", Type: TString, MaxLen: 28, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_APPL_NAME", ID: mqi.MQCACF_APPL_NAME},
+	{Name: "WSCHEMA", Type: TEnum, Default: "TOPIC", Enum: enum109, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_WILDCARD_SCHEMA", ID: mqi.MQIACF_WILDCARD_SCHEMA},
 	{Name: "TOPICSTR", Type: TString, MaxLen: 10240, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
 }
 
@@ -3973,7 +3975,7 @@ var verbs = [...]Verb{
 	{Verb: "ARCHIVE", Object: "LOG", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "MODE", "TIME", "WAIT"}},
 	{Verb: "BACKUP", Object: "CFSTRUCT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "EXCLINT"}, PCF: "MQCMD_BACKUP_CF_STRUC", PCFNum: mqi.MQCMD_BACKUP_CF_STRUC},
 	{Verb: "CLEAR", Object: "QLOCAL", NeedName: NameRequired, Priority: 1, Optional: []string{"CMDSCOPE", "QSGDISP"}, Success: "AMQ8022I", PCF: "MQCMD_CLEAR_Q", PCFNum: mqi.MQCMD_CLEAR_Q},
-	{Verb: "CLEAR", Object: "TOPICSTR", NeedName: NameRequired, Priority: 1, Required: []string{"CLRTYPE"}, Optional: []string{"CLRTYPE", "CLTRTYPE", "CMDSCOPE", "SCOPE"}, Success: "AMQ8758I", PCF: "MQCMD_CLEAR_TOPIC_STRING", PCFNum: mqi.MQCMD_CLEAR_TOPIC_STRING},
+	{Verb: "CLEAR", Object: "TOPICSTR", NeedName: NameRequired, Priority: 1, Required: []string{"CLRTYPE"}, Optional: []string{"APPLNAME", "CLRTYPE", "CLTRTYPE", "CMDSCOPE", "SCOPE", "WSCHEMA"}, Success: "AMQ8758I", PCF: "MQCMD_CLEAR_TOPIC_STRING", PCFNum: mqi.MQCMD_CLEAR_TOPIC_STRING},
 	{Verb: "DEFINE", Object: "AGGRPOL", NeedName: NameRequired, Priority: 2, Optional: []string{"DESCR", "NOREPLACE", "QPREFIX", "REPLACE", "TIMEOUT", "TMOTHRDS"}, Success: "AMQ8980I"},
 	{Verb: "DEFINE", Object: "AUTHINFO", NeedName: NameRequired, Priority: 1, Required: []string{"AUTHTYPE", "~CONNAME?AUTHTYPE=CRLLDAP,IDPWLDAP", "~OCSPURL?AUTHTYPE=OCSP"}, Optional: []string{"ADOPTCTX", "AUTHENMD", "AUTHORMD", "AUTHTYPE", "BASEDNG", "BASEDNU", "CHCKCLNT", "CHCKLOCL", "CLASSGRP", "CLASSUSR", "CMDSCOPE", "CONNAME", "DESCR", "FAILDLAY", "FINDGRP", "GRPFIELD", "LDAPPWD", "LDAPUSER", "LIKE", "NESTGRP", "NOREPLACE", "OCSPURL", "QSGDISP", "REPLACE", "SECCOMM", "SHORTUSR", "USRFIELD"}, Success: "AMQ8563I", PCF: "MQCMD_CREATE_AUTH_INFO", PCFNum: mqi.MQCMD_CREATE_AUTH_INFO},
 	{Verb: "DEFINE", Object: "BUFFPOOL", NeedName: NameOptional, Priority: 3, Optional: []string{"BUFFERS", "FIXED4KB", "LOCATION", "NOREPLACE", "PAGECLAS", "REPLACE"}},

@@ -19,7 +19,7 @@ func (c *Change) clearedBy(clears []*bulkClear) bool {
 	return slices.ContainsFunc(clears, func(b *bulkClear) bool { return Number(c.ref) <= b.upTo && b.filter.Match(c.Topic) })
 }
 
-// ClearMany removes the publications that match a filter. It deletes the entry of one of their topics at once, because a
+// ClearMany removes the publications that match a Plain filter. It deletes the entry of one of their topics at once, because a
 // full store still accepts a transaction that frees space.
 func (s *Store) ClearMany(f *pubsub.Filter, topic string) error {
 	c, durable := &bulkClear{filter: f}, false

@@ -165,7 +165,16 @@ func (s *Store) Obsolete(c *Change) bool {
 	return s.obsolete(c)
 }
 
-func (s *Store) obsolete(c *Change) bool { return s.Stale(c) || s.overtaken(c) }
+func (s *Store) obsolete(c *Change) bool { return s.Stale(c) || s.replaced(c) || s.overtaken(c) }
+
+// replaced reports whether the publication that a conditional removal names has gone, or is about to. The caller holds mu.
+func (s *Store) replaced(c *Change) bool {
+	if c.Removes == 0 {
+		return false
+	}
+	current, _ := s.tree.RetainedRefOf(c.Topic)
+	return current != c.Removes || len(s.pending[c.Topic]) > 0
+}
 
 // overtaken reports whether, since a change was compared with its topic's record, another unit of work has submitted one that the
 // change must not replace. The caller holds mu.
@@ -237,6 +246,9 @@ func (s *Store) Remember(topic string) {
 // They would otherwise block a publisher whose clock has been corrected.
 func (s *Store) ForgetFuture(f *pubsub.Filter, now int64) {
 	for _, removed := range s.RemovedMatching(f) {
+		if !s.tree.Selects(f, removed.Topic) {
+			continue
+		}
 		s.locked(func() {
 			if k := s.records.byTopic[removed.Topic]; k != nil && !k.Body && k.Stamp > now && k.Origin != s.name {
 				s.records.remove(k.topic)

@@ -36,6 +36,9 @@ type Change struct {
 	Resets     uint64            // Store.Resets at the time of the put
 	Handle     *pubsub.PubHandle // optional; saves looking up the topic, and must stay open until the change is applied
 
+	// Removes, if set, makes a removal conditional. Submit leaves it out unless that is still the topic's latest publication.
+	Removes pubsub.RetainedRef
+
 	// With other queue managers, records decide which publication stays. Head, if any, ends with the same version.
 	Record   *record.Record
 	Compared pubsub.RetainedRef // the record that this one was found to replace, if any
@@ -174,6 +177,9 @@ func (s *Store) ApplyUnseen(c *Change, seen uint64) bool {
 	s.applyNow([]*Change{c})
 	return true
 }
+
+// Submitted reports whether Submit has taken the change, and not left it out as obsolete.
+func (c *Change) Submitted() bool { return c.ref != 0 }
 
 func (c *Change) stored() bool { return c.Head != nil && c.Persistent }
 
@@ -349,7 +355,7 @@ func (s *Store) describe(c *Change) {
 		return
 	}
 	by, properties := msghead.Publisher(c.Head)
-	if c.Handle == nil && string(by) != s.lastBy {
+	if string(by) != s.lastBy {
 		s.lastBy = string(by)
 	}
 	c.size, c.by = len(c.Body)+properties, s.lastBy

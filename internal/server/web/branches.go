@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -26,11 +27,13 @@ func (s *Server) getBranches(w http.ResponseWriter, r *http.Request) error {
 	commands, commandsErr := exchange.YesNoOf("commands", q)
 	asText, textErr := exchange.YesNoOf("text", q)
 	columns, columnsErr := exchange.ParseInt("columns", cmp.Or(q.Get("columns"), "0"), 0, maxColumns)
-	if err := cmp.Or(limitErr, unfoldErr, commandsErr, textErr, columnsErr); err != nil {
+	skip, skipErr := exchange.ParseInt("skip", cmp.Or(q.Get("skip"), "0"), 0, math.MaxInt32)
+	if err := cmp.Or(limitErr, unfoldErr, commandsErr, textErr, columnsErr, skipErr); err != nil {
 		return err
 	}
 	request := branches.Request{BranchID: pubsub.BranchID{Topic: q.Get("topic"), Root: !q.Has("topic")}, Sort: q.Get("sort"),
-		Match: q.Get("match"), Limit: limit, Unfolded: unfolded, Commands: commands}
+		Limit: limit, Unfolded: unfolded, Commands: commands, Match: q.Get("match"), WSchema: q.Get("wschema"),
+		Application: q.Get("application"), KeptBy: pubsub.Keeper(q.Get("keptBy")), Skip: int(skip)}
 	conn, err := s.connectForTopic(r)
 	if err != nil {
 		return err

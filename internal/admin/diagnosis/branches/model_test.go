@@ -87,6 +87,9 @@ func (m *model) change(step int) birth {
 		m.check(m.as(by).Commit(m.t.Context()))
 		if size > 0 {
 			m.sizes[topic], m.retainedBy[topic] = int64(size), by
+			if earlier, known := m.born[topic]; known {
+				m.born[topic] = birth{by, earlier.at}
+			}
 		}
 	}
 	return birth{by, time.Now()}
@@ -152,6 +155,9 @@ func (m *model) compare(when string) {
 		sum := *m.own[branch]
 		for _, row := range v.Rows {
 			sum.Add(&row.Counts)
+		}
+		undivided := pubsub.SurveyQuery{BranchID: pubsub.BranchID{Topic: branch}, Measure: pubsub.BySize, Limit: 8}
+		for _, row := range m.Manager.Topics().Survey(m.t.Context(), undivided).Rows {
 			if row.Branches == 1 {
 				m.compareRow(when, &row)
 			}

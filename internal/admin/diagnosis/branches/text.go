@@ -26,6 +26,7 @@ var keeperWords = map[pubsub.Keeper]string{
 	pubsub.KeptByRetained: "retained publications", pubsub.KeptByDurable: "durable subscriptions",
 	pubsub.KeptByNondurable: "nondurable subscriptions", pubsub.KeptByProxy: "proxy subscriptions",
 	pubsub.KeptByPublisher: "open publishers", pubsub.KeptByObject: "topic objects", pubsub.KeptByTreeLife: "TREELIFE",
+	pubsub.KeptByChildren: "the topics below",
 }
 
 // KeptBy words a reason.
@@ -64,6 +65,9 @@ func summary(r *pubsub.BranchRow) string {
 	add(r.Publishers, "publisher")
 	add(r.Objects, "topic object")
 	parts = append(parts, number(r.Unused)+" unused")
+	if r.Topics == 0 {
+		return "0 topics."
+	}
 	return fmt.Sprintf("%s: %s. Kept mainly by %s.", counted(r.Topics, "topic"), strings.Join(parts, ", "), KeptBy(r.KeptBy))
 }
 
@@ -90,6 +94,9 @@ func addedBy(r *pubsub.BranchRow) string {
 	if len(r.AddedBy) == 0 {
 		return ""
 	}
+	if r.Selection != nil && r.Selection.Application != "" {
+		return r.Selection.Application
+	}
 	first := r.AddedBy[0]
 	if r.Applications == 1 {
 		return first.Application
@@ -100,35 +107,6 @@ func addedBy(r *pubsub.BranchRow) string {
 func cells(name string, r *pubsub.BranchRow) []string {
 	return []string{textfile.Escape(name), number(r.Topics), number(r.LastMinute), number(r.Retained), size(r.Bytes),
 		number(r.Subscriptions()), number(r.Unused), string(r.KeptBy), textfile.Escape(addedBy(r))}
-}
-
-// anyText stands for a text that the user must choose.
-const anyText = "TEXT"
-
-// matchText returns the argument of --match for branches of the first level that share a pattern.
-func matchText(pattern string) string {
-	if shape := strings.TrimPrefix(pattern, "+"); strings.Trim(shape, "/+#") != "" {
-		return "'" + shorten(shape, 200) + "'"
-	}
-	return anyText
-}
-
-// MatchCommand says how to get the remedy for branches of the first level that share a pattern.
-func MatchCommand(qm, pattern string) string {
-	text := matchText(pattern)
-	if strings.Count(text, "'") > 2 { // a shell would end the quotation there
-		text = anyText
-	}
-	advice := fmt.Sprintf("run qmgrd topics %s --match %s --remedy", qm, text)
-	if text == anyText {
-		advice += ", where TEXT is a part of their names"
-	}
-	return advice
-}
-
-func matchAdvice(r *pubsub.BranchRow) string {
-	return fmt.Sprintf("'%s' stands for branches such as '%s'. For their remedy, run qmgrd topics with --match %s --remedy.",
-		shorten(r.Pattern, 200), shorten(r.Example, 200), matchText(r.Pattern))
 }
 
 // commandLabel precedes a command, which is not wrapped so that it can be copied.
@@ -148,10 +126,9 @@ func (v *View) Text(columns int) string {
 		if r.MostlyIn != "" && !strings.HasPrefix(r.Pattern, r.MostlyIn+"/") {
 			notes = append(notes, fmt.Sprintf("Most of '%s' is in '%s'.", shorten(r.Topic, 200), shorten(r.MostlyIn, 200)))
 		}
-		if r.Example != "" && v.Memory != nil { // at the root, no branch holds such a row
-			notes = append(notes, matchAdvice(r))
-		}
 	}
+	notes = append(notes, v.Advice...)
+	notes = append(notes, v.selectedTopics()...)
 	notes = append(notes, v.Summary)
 	if !v.Exact {
 		notes = append(notes, "The figures are approximate, because the tree changed while it was counted.")
@@ -179,6 +156,17 @@ func (v *View) Text(columns int) string {
 		}
 	}
 	return text
+}
+
+// selectedTopics lists the first topics of a selection.
+func (v *View) selectedTopics() (lines []string) {
+	for _, topic := range v.Topics {
+		lines = append(lines, fmt.Sprintf("Matches '%s'", shorten(topic, 200)))
+	}
+	if more := v.Total.Topics - int64(len(lines)); len(lines) > 0 && more > 0 {
+		lines = append(lines, fmt.Sprintf("and %s more; --limit lists up to 1,000.", number(more)))
+	}
+	return lines
 }
 
 // fit aligns a table. If it is too wide, the last two columns go below each row, and a long name above it.

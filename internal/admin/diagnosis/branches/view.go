@@ -29,62 +29,59 @@ var measures = map[string]pubsub.Measure{
 // ErrNoBranch is the cause of an error about a topic that does not exist.
 var ErrNoBranch = errors.New("is not in the topic tree")
 
-// Request asks for one level of the tree.
+// Holders lists the values of Request.KeptBy.
+const Holders = "retained, durable, nondurable or publishers"
+
+// Request asks for one level of the tree, or for one selection within it.
 type Request struct {
 	pubsub.BranchID
-	Sort, Match string
-	Limit       int
-	Unfolded    bool
-	Commands    bool // include those of the remedies
+	Sort     string
+	Limit    int
+	Unfolded bool
+	Commands bool // include those of the remedies
+
+	// These describe a pubsub.Selection. Without WSchema, which is TOPIC or CHAR, the wildcards in Match decide.
+	Match, WSchema, Application string
+	KeptBy                      pubsub.Keeper
+	Skip                        int // so many of the selected topics are not listed
 }
 
 // View is the reply.
 type View struct {
 	pubsub.Survey
-	Summary  string   `json:"summary"`  // Total in words
-	Remedies []Remedy `json:"remedies"` // the first is for what mainly keeps the branch
-	// MatchRemedy is only for the branches that Request.Match selects. It needs Request.Commands.
-	MatchRemedy *Remedy `json:"matchRemedy,omitempty"`
+	Selected *pubsub.Selection `json:"selected,omitempty"` // what the request has selected; Total and the only row count that
+	Summary  string            `json:"summary"`            // Total in words
+	Remedies []Remedy          `json:"remedies"`           // the first is for the first row
 	// Only the root has these.
 	Memory   *pubsub.Pressure `json:"memory,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Advice   []string         `json:"advice,omitempty"` // for the rows that no branch holds
-	Leaks    []Leak           `json:"leaks,omitempty"`  // those rows
 }
 
 // Of counts a branch. The caller has checked the user's authority.
 func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
-	measure := measures[cmp.Or(r.Sort, "size")]
-	if measure == nil {
+	q := pubsub.SurveyQuery{BranchID: r.BranchID, Measure: measures[cmp.Or(r.Sort, "size")], Limit: r.Limit, Unfolded: r.Unfolded, Select: true}
+	if q.Measure == nil {
 		return nil, fmt.Errorf("cannot sort by %.40q: use %s", r.Sort, Orders)
 	}
-	survey := m.Topics().Survey(ctx, pubsub.SurveyQuery{BranchID: r.BranchID, Measure: measure, Limit: r.Limit, Match: r.Match,
-		Unfolded: r.Unfolded || r.Match != "", Names: r.Commands && r.Match != ""})
-	if survey == nil {
-		return nil, cmp.Or(ctx.Err(), missing(r.Topic))
+	p := planner{m: m, query: q}
+	count := p.branchView
+	if r.Selects() {
+		count = p.selectionView
 	}
-	v := &View{Survey: *survey, Summary: summary(&survey.Total), Remedies: remedies(ctx, m, r.BranchID, survey)}
+	v, err := count(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	v.Summary = summary(&v.Total)
 	for i := range v.Remedies {
 		remedy := &v.Remedies[i]
 		remedy.CommandCount = len(remedy.Commands)
 		if !r.Commands && remedy.CommandCount > 1 {
-			remedy.Commands = nil
+			remedy.Commands, remedy.Applications = nil, nil
 		}
-	}
-	if r.Commands && r.Match != "" {
-		v.MatchRemedy = new(matchRemedy(ctx, m, r, survey))
-		v.MatchRemedy.CommandCount = len(v.MatchRemedy.Commands)
 	}
 	if r.Root {
-		for i := range v.Rows {
-			if row := &v.Rows[i]; row.Example != "" {
-				v.Advice = append(v.Advice, fmt.Sprintf("For the %s branches such as '%s', %s.", number(int64(row.Branches)),
-					shorten(row.Example, 200), MatchCommand(m.Name(), row.Pattern)))
-				if leak, found := leakOf(row); found {
-					v.Leaks = append(v.Leaks, leak)
-				}
-			}
-		}
 		v.Memory = new(m.Topics().Pressure())
 		for _, warning := range []string{RemovedEarly(m, v.Memory), Refused(m, v.Memory)} {
 			if warning != "" {
@@ -93,6 +90,48 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 		}
 	}
 	return v, ctx.Err()
+}
+
+// branchView lists the children of a branch.
+func (p *planner) branchView(ctx context.Context, r Request) (*View, error) {
+	survey := p.m.Topics().Survey(ctx, p.query)
+	if survey == nil {
+		return nil, cmp.Or(ctx.Err(), missing(r.Topic))
+	}
+	v := &View{Survey: *survey}
+	dropInexpressible(v.Rows)
+	if !r.Root {
+		v.Remedies = p.branchRemedies(ctx, survey)
+		return v, nil
+	}
+	for i := range v.Rows {
+		if row := &v.Rows[i]; row.Branches > 1 && row.KeptBy.Removable() && i < r.Limit {
+			v.Advice = append(v.Advice, rowAdvice(row))
+		}
+	}
+	v.Remedies = []Remedy{{Effect: "Choose a branch to see its remedy."}}
+	if v.Total.KeptBy == pubsub.KeptByTreeLife {
+		v.Remedies = []Remedy{p.shortenTreeLife(&v.Total), {Effect: "Choose a branch to see the remedies for topics that are in use."}}
+	}
+	return v, nil
+}
+
+// selectionView counts what a request selects.
+func (p *planner) selectionView(ctx context.Context, r Request) (*View, error) {
+	if err := r.checkIsPattern(p.m.Topics()); err != nil {
+		return nil, err
+	}
+	selection, err := r.selection()
+	if err != nil {
+		return nil, err
+	}
+	survey, err := p.m.Topics().SurveySelection(ctx, selection, p.query, r.Skip)
+	if err != nil {
+		return nil, err
+	}
+	v := &View{Survey: *survey, Selected: &selection, Remedies: p.selectionRemedies(ctx, selection, survey)}
+	dropInexpressible(v.Rows)
+	return v, nil
 }
 
 func missing(topic string) error {

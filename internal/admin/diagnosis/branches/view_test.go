@@ -89,6 +89,15 @@ func (r *rig) view(topic string) *branches.View {
 	return v
 }
 
+// match returns the view of a selection in the whole tree.
+func (r *rig) match(request branches.Request) *branches.View {
+	synctest.Wait()
+	request.Root, request.Limit, request.Commands = true, 5, true
+	v, err := branches.Of(r.t.Context(), r.Manager, request)
+	r.check(err)
+	return v
+}
+
 // want ignores the width of columns.
 func (r *rig) want(text string, parts ...string) {
 	r.t.Helper()
@@ -117,7 +126,8 @@ func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
 		}
 		time.Sleep(10 * time.Hour)
 		r.want(r.view("orders").Text(0), "orders/+/state (300) 600 0 300 59 KiB 0 0 retained batch\n",
-			"300 retained publications, 1 durable subscription, 0 unused", "Removes 300 retained publications (59 KiB) from 'orders/#' on QM1")
+			"300 retained publications, 1 durable subscription, 0 unused", "Removes 300 retained publications (59 KiB) from 'orders/+/state' of batch on QM1")
+		r.want(r.view("").Text(0), "orders/+/state 601 0 300 59 KiB 1 0 retained batch\n")
 		r.want(r.findings(), "batch has added 600 topics to orders/+/state, the last 10h0m0s ago; the branch is kept mainly by retained")
 		r.applyRemedy("orders")
 		r.want(r.view("orders").Text(0), "1 durable subscription, 300 unused", "300 unused topics from 'orders/#' on QM1 and 0 from the rest")
@@ -127,46 +137,49 @@ func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
 	})
 }
 
-func TestAClearSparesAnotherApplicationWhereItCan(t *testing.T) {
+func TestAClearSparesOtherApplicationsAndOtherForms(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.publish("settings", "fleet/config", 1)
+		r.publish("tracker", "fleet/config/tax", 1)
+		r.publish("depot", "fleet/spare/status", 1)
 		for i := range 300 {
-			r.publish("tracker", fmt.Sprintf("fleet/%d/trip/status", i), 2)
+			r.publish("tracker", fmt.Sprintf("fleet/%d/status", i), 2)
 		}
-		r.want(r.view("fleet").Text(0), "Remedy: CLEAR TOPICSTR('fleet/+/trip/status')", "Removes 300 retained publications (600 B)",
-			"The branch keeps its other 1 retained publication.")
-		r.publish("depot", "fleet/spare/trip/status", 1)
-		r.want(r.view("fleet").Text(0), "Removes 301 retained", "That includes 1 of depot:")
+		r.publish("depot", "fleet/7/status", 1)
+		r.want(r.view("fleet").Text(0), "fleet/config/tax 2 2 1 1 B 0 0 retained tracker", "Removes 299 retained publications (598 B)",
+			"Remedy: CLEAR TOPICSTR('fleet/+/status') CLRTYPE(RETAINED) APPLNAME('tracker')", "This leaves 3 retained publications")
 		r.applyRemedy("fleet")
-		if left := r.view("fleet").Total.Retained; left != 1 || r.view("fleet/config").Total.Retained != 1 {
-			t.Errorf("%d retained publications are left", left)
+		if v := r.view("fleet"); v.Total.Retained != 3 || r.view("fleet/7").Total.Retained != 1 {
+			t.Error(v.Text(0))
 		}
-
-		r.publish("settings", "stock/config", 1)
-		r.publish("counter", "stock/a", 1)
-		r.publish("counter", "stock/b", 1)
-		r.want(r.view("stock").Text(0), "Remedy: CLEAR TOPICSTR('stock/#')", "That includes 1 of settings:")
 	})
 }
 
-func TestAClearTakesItsFormFromTheMainApplication(t *testing.T) {
-	for _, ships := range []int{3, 60} { // listed one by one, and folded
-		for _, other := range []string{"ship/config/eu", "ship/config/eu/north", "ship/1/owner"} {
-			withRig(t, func(r *rig) {
-				r.publish("Backoffice", other, 1)
-				for i := range ships {
-					r.publish("Tracker", fmt.Sprintf("ship/%d/status", i), 1)
-				}
-				r.want(r.view("ship").Text(0), "Remedy: CLEAR TOPICSTR('ship/+/status')", "keeps its other 1 retained")
-				r.publish("Tracker", "ship/2/route", 1)
-				r.publish("Tracker", "ship/9/status", 1)
-				r.applyRemedy("ship")
-				if left := r.view("ship").Total.Retained; left > 2 || r.view(other).Total.Retained != 1 { // the route may stay
-					t.Errorf("beside %s and %d ships, %d retained publications are left", other, ships, left)
-				}
-			})
+func TestLongerTopicStringsDoNotHideALeak(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("settings", "ship/config/eu/north", 1)
+		for i := range 30 {
+			r.publish("tracker", fmt.Sprint("ship/", i), 0)
+			r.publish("tracker", fmt.Sprintf("ship/%d/status", i), 1)
+			r.publish("tracker", fmt.Sprintf("cars/%d/status", i), 1)
+			r.publish("tracker", fmt.Sprintf("cars/%d/events/start", i), 0)
+			r.publish("tracker", fmt.Sprintf("cars/%d/fuel", i), 1)
+			r.publish("tracker", fmt.Sprintf("cars/%d/speed", i), 1)
 		}
-	}
+		r.want(r.view("").Text(0), "ship/+/+ 60 60 30 30 B 0 0 retained tracker", "ship/config/eu/north 4 4 1")
+		r.want(r.view("cars").Text(0), "Removes 90 retained publications (90 B) from 'cars/+/+' of tracker")
+	})
+}
+
+func TestABranchOfAFewRowsOffersItsFirstAndSaysHowToSelectAll(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for i := range 3 {
+			r.publish("tracker", fmt.Sprintf("ship/%d/status", i), 1)
+		}
+		r.want(r.view("ship").Text(0), "Remedy: CLEAR TOPICSTR('ship/0/status')", "This leaves 2 retained", "--match 'ship/+/status'")
+		r.want(r.view("ship/1/status").Text(0), "Remedy: CLEAR TOPICSTR('ship/1/status') CLRTYPE(RETAINED)\n")
+		r.publish("port", "ship/3/status", 1)
+		r.want(r.match(branches.Request{Match: "ship/+/status"}).Text(0), "Removes 4 retained", "from tracker, port:", "Matches 'ship/3/status'")
+	})
 }
 
 func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
@@ -222,7 +235,7 @@ func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
 		r.want(r.view("t").Text(0), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
 		r.publish("one", "t/a1", 1)
 		r.publish("two", "t/b1", 1)
-		r.want(r.view("t").Text(0), "That includes 1 of two")
+		r.want(r.view("t").Text(0), "This leaves 2 retained publications")
 	})
 }
 
@@ -242,7 +255,11 @@ func TestRemediesTouchOnlyWhatKeepsTheBranch(t *testing.T) {
 		r.subscribe("gone", "d/1", "it's")
 		r.subscribe("gone", "d/2", "a\u202eb")
 		r.disconnect("gone")
-		r.applyRemedy("d")
+		remedy := r.match(branches.Request{Match: "d/#"}).Remedies[0]
+		r.want(remedy.Effect, "Removes 2 durable subscriptions", "They are those of gone.", "It spares 4 of the row")
+		for _, command := range remedy.Commands {
+			r.OK(command)
+		}
 		r.want(r.view("d").Summary, "4 durable subscriptions, 2 unused")
 
 		r.subscribe("listener", "n/1", "")
@@ -291,12 +308,12 @@ func TestManyClientsLeakAsOne(t *testing.T) {
 		r.want(r.findings(), "meters Growing 701 clients, such as meter-0, have added 1402 topics to meters/+/kwh",
 			"(root) Growing 700 clients, such as lamp-0, have added 1400 topics to +/state (such as ")
 		v := r.view("meters")
-		r.want(v.Text(0), "meters/+/kwh (700) 1,400", "meters/config 1", "Remedy: CLEAR TOPICSTR('meters/+/kwh')",
-			"The topics are from 700 clients, such as meter-0.")
+		r.want(v.Text(0), "meters/+/kwh (700) 1,400", "meters/config 1", "Remedy: CLEAR TOPICSTR('meters/+/kwh') CLRTYPE(RETAINED)\n",
+			"The topics are from 700 clients, such as meter-0,")
 		if len(v.Rows) != 2 || strings.Contains(v.Text(0), "spare") {
 			t.Error(v.Text(0))
 		}
-		r.want(r.view("").Text(0), "+/state (700) 1,400", "--match '/state' --remedy")
+		r.want(r.view("").Text(0), "+/state (700) 1,400", "--match '+/state' --kept-by retained --remedy")
 
 		for i := range 1000 {
 			r.publish("leak", fmt.Sprintf("meters/big/%d", i), 1)
@@ -335,12 +352,9 @@ func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 	withRig(t, func(r *rig) {
 		apply := func(match, effect string) {
 			t.Helper()
-			synctest.Wait()
-			request := branches.Request{BranchID: pubsub.BranchID{Root: true}, Match: match, Limit: 5, Commands: true}
-			v, err := branches.Of(t.Context(), r.Manager, request)
-			r.check(err)
-			r.want(v.MatchRemedy.Effect, effect)
-			for _, command := range v.MatchRemedy.Commands {
+			remedy := r.match(branches.Request{Match: match}).Remedies[0]
+			r.want(remedy.Effect, effect)
+			for _, command := range remedy.Commands {
 				r.OK(command)
 			}
 		}
@@ -348,59 +362,52 @@ func TestALeakOnTheFirstLevelHasARemedy(t *testing.T) {
 		for i := range 300 {
 			r.publish("shop", fmt.Sprintf("cart.%d.total", i), 1)
 		}
-		r.want(r.view("").Text(0), "\n+ (301) 302", "'+' stands for branches such as 'cart.")
-		const command = "run qmgrd topics QM1 --match TEXT --remedy, where TEXT is"
-		r.want(r.findings(), "topics to the first level (such as cart.", command)
-		r.want(strings.Join(r.view("").Advice, " "), "For the 301 branches such as 'cart.", command)
-		if leaks := r.view("").Leaks; len(leaks) != 1 || leaks[0].Match != "cart." {
-			t.Errorf("leaks: %v", leaks)
+		v := r.view("")
+		r.want(v.Text(0), "\n+ (301) 302", "'+' stands for 301 branches such as 'cart.", "Give --match a pattern")
+		if v.Rows[0].Selection != nil {
+			t.Errorf("the row + selects %+v", v.Rows[0].Selection)
 		}
+		r.want(r.findings(), "topics to the first level (such as cart.", "; run qmgrd topics")
 		r.subscribe("audit", "cart.audit", "audit")
 		r.disconnect("audit")
-		r.publish("shop", "cart.\x1b", 1)
-		apply("CART", "Removes 300 retained publications (300 B) from the branches of '#' on QM1 that match 'CART'")
-		apply("cart", "Removes 300 unused topics")
-		apply("basket", "No branch matches 'basket'")
+		r.publish("shop", "cart.settings", 1)
+		apply("cart.*.total", "Removes 300 retained publications (300 B) from 'cart.*.total' on QM1")
+		apply("cart.*.total", "Removes 300 unused topics")
+		apply("basket*", "No topic matches 'basket*'")
 
 		for i := range 30 {
 			r.publish("shop", fmt.Sprint(i, "/state"), 1)
 			r.subscribe("shop", fmt.Sprint("reply.", i), fmt.Sprint("R", i))
 		}
 		r.disconnect("shop")
-		apply("/state", "Removes 30 retained publications")
-		apply("reply.", "Removes 30 durable subscriptions")
+		apply("+/state", "Removes 30 retained publications")
+		apply("reply.*", "Removes 30 durable subscriptions")
 		if r.view("fx").Total.Retained != 1 || r.view("cart.audit").Total.Durable != 1 || r.view("").Total.Retained != 2 {
 			t.Error(r.view("").Text(0))
 		}
 	})
 }
 
-func TestAMatchSparesNamesOfAnotherForm(t *testing.T) {
-	for format, odd := range map[string][]string{
-		"cart.%d.total": {"cart.1.limit", "cart.default.total", "cart.settings"},
-		"cart-%04x":     {"cart-settings"},
-		"cart%d":        {"cartography"},
-		"cart.%c.total": {"cart.settings"},
-	} {
-		withRig(t, func(r *rig) {
-			for _, name := range odd {
-				r.publish("shop", name, 1)
-			}
-			for i := range 40 {
-				r.publish("shop", fmt.Sprintf(format, 0xac00+i), 1)
-			}
-			v, err := branches.Of(t.Context(), r.Manager,
-				branches.Request{BranchID: pubsub.BranchID{Root: true}, Match: "cart", Limit: 5, Commands: true})
-			r.check(err)
-			r.want(v.MatchRemedy.Effect, "Removes 40 retained", "another form than most: '"+strings.Join(odd, "', '")+"'.")
-			for _, command := range v.MatchRemedy.Commands {
-				r.OK(command)
-			}
-			if left := r.view("").Total.Retained; left != int64(len(odd)) {
-				t.Errorf("%s: %d publications are left", format, left)
-			}
-		})
-	}
+func TestABadSelectionIsRefused(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.publish("shop", "a*/b", 1)
+		root, branch := pubsub.BranchID{Root: true}, pubsub.BranchID{Topic: "a*"}
+		for request, want := range map[branches.Request]string{
+			{BranchID: root, Match: ".total"}:    "use '*.total'",
+			{BranchID: root, Match: "a%b*"}:      "'%' is followed by",
+			{BranchID: root, KeptBy: "treelife"}: "use retained, durable",
+			{BranchID: branch, Match: "#"}:       "outside the branch",
+			{BranchID: branch, Match: "a*/b?"}:   "outside the branch",
+			{BranchID: branch, Match: "a*b/+"}:   "outside the branch",
+		} {
+			request.Limit = 1
+			_, err := branches.Of(t.Context(), r.Manager, request)
+			r.want(fmt.Sprint(err), want)
+		}
+		if reply := r.Command("CLEAR TOPICSTR('#') CLRTYPE(RETAINED) APPLNAME(' ')"); reply.CC == 0 || r.view("").Total.Retained != 1 {
+			t.Errorf("a blank APPLNAME: %s", qmgrtest.ReplyText(reply))
+		}
+	})
 }
 
 func TestTheExampleOfALeakIsNotAFixedName(t *testing.T) {

@@ -122,6 +122,12 @@ func (c *Client) Branches(ctx context.Context, r branches.Request) (*branches.Vi
 	if !r.Root {
 		query.Set("topic", r.Topic)
 	}
+	if r.Application != "" {
+		query.Set("application", r.Application)
+	}
+	if r.KeptBy != "" {
+		query.Set("keptBy", string(r.KeptBy))
+	}
 	if r.Unfolded {
 		query.Set("unfold", "yes")
 	}

@@ -8,34 +8,41 @@ import { bar, card, fields, link, table } from './widgets.js';
 /**
  * @typedef {{topic: string, branches: number, pattern: string, size: number, topics: number, addedLastMinute: number, retained: number,
  *   retainedBytes: number, durableSubscriptions: number, nondurableSubscriptions: number, proxySubscriptions: number, unused: number,
- *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
- * @typedef {{id?: string, label?: string, effect: string, commands?: string[], discards?: number}} Remedy
+ *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string,
+ *   selection?: Selection}} Branch
+ * @typedef {{pattern: string, characters?: boolean, application?: string, keptBy?: string}} Selection
+ * @typedef {{id?: string, label?: string, effect: string, commands?: string[], discards?: number, selection?: Selection,
+ *   applications?: string[]}} Remedy
  * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
- *   advice?: string[], leaks?: {example: string, match: string}[], matchRemedy?: Remedy,
- *   memory?: {estimatedBytes: number, boundBytes: number}}} Survey
+ *   advice?: string[], selected?: Selection, selectedTopics?: string[], memory?: {estimatedBytes: number, boundBytes: number}}} Survey
  * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
  *   persistent: boolean}} Retained
  */
 
-const SHOWN_APPLICATIONS = 3;
+const SHOWN_APPLICATIONS = 3, TOPICS_PER_PAGE = 1000;
+
+/** The button of a row that has a selection. @type {Record<string, string>} */
+const ROW_ACTIONS = { retained: 'Clear…', durable: 'Unsubscribe…', nondurable: 'Disconnect…', publishers: 'Disconnect…' };
 
 /** @type {Record<string, string>} */
 const KEEPERS = {
   retained: 'Retained publications', durable: 'Durable subscriptions', nondurable: 'Nondurable subscriptions', proxy: 'Proxy subscriptions',
-  publishers: 'Open publishers', objects: 'Topic objects', treelife: 'TREELIFE',
+  publishers: 'Open publishers', objects: 'Topic objects', treelife: 'TREELIFE', children: 'The topics below',
 };
 
 /** @param {Branch} b */
-function addedBy({ addedBy: shares, applications }) {
+function addedBy({ addedBy: shares, applications, selection }) {
+  if (selection?.application) return visible(selection.application);
   if (applications === 1) return visible(shares[0].application);
   const named = shares.slice(0, SHOWN_APPLICATIONS).map(share => `${visible(share.application)} (${number(share.topics)})`).join(', ');
   return applications > SHOWN_APPLICATIONS ? `${named} and ${number(applications - SHOWN_APPLICATIONS)} more` : named;
 }
 
 /** A folded row opens its largest branches, and the remainder of those opens the whole list. @param {Branch} b @param {Query} query */
-function nameCell(b, { topic, sort, unfold, match }) {
+function nameCell(b, { topic, sort, unfold }) {
+  if (!b.branches) return visible(b.pattern); // a selection of the user's
   if (b.branches > 1) {
-    return [link('topics', unfold || match ? { topic, sort: 'name' } : { topic, sort, unfold: 'yes' }, visible(b.pattern)),
+    return [link('topics', unfold ? { topic, sort: 'name' } : { topic, sort, unfold: 'yes' }, visible(b.pattern)),
       h('small', {}, `${number(b.branches)} branches`)];
   }
   return [link('topics', { topic: b.topic, sort }, visible(b.pattern) || '(empty level)'),
@@ -56,42 +63,99 @@ export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
   ['Unused', b => number(b.unused), 'number'],
   ['Kept mainly by', b => KEEPERS[b.keptBy]],
   ['Added by', addedBy],
-], query.match ? 'No name on this level contains that text.' : 'There are no topics below this one.');
+  ['Remedy', rowButton],
+], query.match || query.application ? 'No topic matches. Topic strings are case-sensitive.' : 'There are no topics below this one.');
+
+/** A row without a selection has no button, because no command would remove just what it counts. @param {Branch} b */
+const rowButton = ({ selection, keptBy, retained, pattern }) => selection && h('button', {
+  type: 'button', 'data-remedy': 'row', 'data-selection': JSON.stringify(selection), 'data-stated': keptBy === 'retained' ? retained : undefined,
+  'aria-label': `${ROW_ACTIONS[keptBy]} ${visible(pattern)}`,
+}, ROW_ACTIONS[keptBy]);
+
+/** Links to the first topics of a selection. @param {Survey} survey */
+export const selectedTopicsCard = ({ selectedTopics: topics, total }) => topics && card(
+  topics.length < total.topics ? `The first ${number(topics.length)} of ${number(total.topics)} matching topics` : 'Matching topics',
+  ...topics.map(topic => h('div', { class: 'wrap' }, link('topics', { topic }, visible(topic)))));
 
 /** The label of a deletion counts only subscriptions. @param {string} label @param {number} [discards] */
 const stating = (label, discards) => (label.startsWith('Delete ') ? withMessages(label, discards) : label);
 
-/** Offers the remedy for the branches whose names contain a text. @param {string} label @param {string} match */
-export const matchButton = (label, match) =>
-  bar(h('button', { type: 'button', class: 'wrap', 'data-remedy': 'match', 'data-match': match }, label));
+/** The advice names flags of qmgrd topics. @param {string} text */
+const adviceNote = text => h('p', { class: 'muted wrap' }, visible(text),
+  text.includes('Give --match') || text.includes('give --match') ? ' On this page, enter the pattern beside Sort by.' : '');
+
+/** @param {Remedy} remedy */
+const remedyButton = ({ id, label, effect, discards, selection }) => !label ? adviceNote(effect)
+  : bar(h('button', { type: 'button', 'data-remedy': id, 'data-selection': selection && JSON.stringify(selection), 'data-stated': discards },
+    stating(label, discards)), selection && h('span', { class: 'wrap' }, visible(selection.pattern)));
 
 /** @param {Survey} survey */
-export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], leaks = [], memory }) {
-  return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
+export function branchCard({ summary, total, exact, remedies, warnings = [], advice = [], selected, memory }) {
+  return card(selected ? 'What keeps the matching topics' : memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
     fields([['Added by', addedBy(total)],
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
     ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
-    ...advice.map(text => h('p', { class: 'wrap' }, visible(text))),
-    ...leaks.map(({ example, match }) => matchButton(`Remedy for branches such as '${visible(example)}'…`, match)),
-    ...remedies.map(({ id, label, effect, discards }) => !label ? h('p', { class: 'muted' }, effect)
-      : bar(h('button', { type: 'button', 'data-remedy': id, 'data-stated': discards }, stating(label, discards)))),
+    ...advice.map(adviceNote), ...remedies.map(remedyButton),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
 }
 
+/** @param {Selection} selection @returns {Query} */
+const selectionQuery = ({ pattern, characters, application, keptBy }) =>
+  ({ match: pattern, wschema: characters ? 'CHAR' : 'TOPIC', application, keptBy });
+
+/** @param {string} title @param {...(Node | false)} content */
+const disclosure = (title, ...content) => h('details', {}, h('summary', {}, title), ...content);
+
+/** Lists every topic of a selection, a page at a time. @param {Query} query @param {Survey} survey The reply with the first page. */
+function topicList(query, { selectedTopics = [], total }) {
+  const list = h('pre', { class: 'command scroll', tabindex: 0, 'aria-label': 'Selected topics' }), problem = h('p', { role: 'status' });
+  const more = h('button', { type: 'button' }, 'Show more topics');
+  let shown = 0;
+  /** @param {string[]} topics */
+  const add = topics => {
+    list.append(topics.map(topic => `${visible(topic)}\n`).join(''));
+    shown += topics.length;
+    more.hidden = topics.length < TOPICS_PER_PAGE || shown === total.topics;
+  };
+  more.onclick = async () => {
+    more.disabled = true;
+    try {
+      /** @type {Survey} */
+      const next = await get('qmgrd/branches', { ...query, skip: shown });
+      add(next.selectedTopics ?? []);
+      problem.textContent = next.total.topics === total.topics ? '' : 'The selection has changed, so this list may be incomplete.';
+    } catch (error) {
+      problem.textContent = String(error);
+    }
+    more.disabled = false;
+  };
+  add(selectedTopics);
+  return disclosure(`Show the ${count(total.topics, 'topic')}`, list, more, problem);
+}
+
 /**
- * Counts the branch again. The title, the text and the limit of the dialog all come from that count.
- * @param {string | null} topic @param {{remedy?: string, stated?: string, match?: string}} button The data of the remedy's button.
+ * Counts a button's selection again. The title, the text, the topics and the limit of the dialog all come from that count.
+ * @param {Query} page What the page shows. It is counted for a remedy without a selection.
+ * @param {{remedy?: string, stated?: string, selection?: string}} button The data of the remedy's button.
  */
-export async function offerRemedy(topic, { remedy, stated, match }) {
+export async function offerRemedy(page, { remedy, stated, selection }) {
   /** @type {{moment: string}} */
   const { moment } = await get('qmgrd/moment');
+  const query = selection ? { topic: page.topic, ...selectionQuery(JSON.parse(selection)), limit: TOPICS_PER_PAGE } : page;
   /** @type {Survey} */
-  const { remedies, matchRemedy } = await get('qmgrd/branches', { topic, match, limit: 1, commands: 'yes' });
-  const { label, effect, commands, discards } = (match ? matchRemedy : remedies.find(r => r.id === remedy)) ?? {};
-  if (!label || !effect || !commands) throw new Error(visible(effect ?? 'The branch has changed, and this remedy no longer applies.'));
+  const survey = await get('qmgrd/branches', { ...query, commands: 'yes' });
+  const found = selection ? survey.rows.length && survey.remedies[0] : survey.remedies.find(r => r.id === remedy);
+  if (!found) throw new Error('The branch has changed, and this remedy no longer applies.');
+  const { label, effect, commands, discards, applications } = found;
+  if (!label || !commands) throw new Error(visible(effect));
   const note = stated !== undefined && discards !== Number(stated)
     ? `The branch has changed since the page counted ${count(Number(stated), 'message')}.` : '';
-  askCommands({ title: label, warning: visible(effect), note, discards, countedAt: moment }, commands);
+  const details = selection ? [topicList(query, survey)] : [];
+  if (applications) {
+    details.push(disclosure(`Show the ${count(applications.length, 'application')}`,
+      h('pre', { class: 'command scroll', tabindex: 0 }, applications.map(visible).join('\n'))));
+  }
+  askCommands({ title: label, warning: visible(effect), note, discards, countedAt: moment, details }, commands);
 }
 
 /** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */

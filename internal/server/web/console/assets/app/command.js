@@ -4,8 +4,6 @@ import { askWithConsequences } from './consequences.js';
 import { h } from './dom.js';
 import { count, number } from './format.js';
 
-const SHOWN_COMMANDS = 8;
-
 /** @param {string} text */
 export const quote = text => `'${text.replaceAll("'", "''")}'`;
 
@@ -30,11 +28,11 @@ export async function runCommand(command, discards = { limit: 0, used: 0 }) {
 
 /**
  * Shows commands and offers to run them. They discard only what the page has counted, unless the user raises the number.
- * @param {{title: string, warning?: string, then?: string, note?: string, discards?: number, countedAt?: string}} action
+ * @param {{title: string, warning?: string, then?: string, note?: string, discards?: number, countedAt?: string, details?: Node[]}} action
  *   Without discards, they may discard none.
  * @param {string[]} commands
  */
-export function askCommands({ discards, countedAt, note, ...action }, commands) {
+export function askCommands({ discards, countedAt, note, details = [], ...action }, commands) {
   const limit = h('input', { type: 'number', min: 0, max: 999999999, required: true, value: discards ?? 0 });
   /** @type {{limit: number, used: number, countedAt?: string}} */
   const budget = { limit: 0, used: 0 };
@@ -58,8 +56,7 @@ export function askCommands({ discards, countedAt, note, ...action }, commands) 
   };
   const verb = () => (discards === undefined ? 'Run' : `Run and discard up to ${count(limit.valueAsNumber || 0, 'message')}`);
   const { submit } = askWithConsequences({ ...action, verb: verb(), run }, () => (commands.length === 1 ? commands[0] : ''),
-    note && h('p', {}, note), h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
-    commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`),
+    note && h('p', {}, note), h('pre', { class: 'command scroll', tabindex: commands.length > 1 ? 0 : undefined }, commands.join('\n')), ...details,
     discards !== undefined && h('label', {}, 'Refuse if there are more messages than ', limit),
     discards !== undefined && h('p', { class: 'muted' }, 'To include messages that arrived after the count, raise the number.'));
   limit.oninput = () => (submit.textContent = verb());

@@ -1,6 +1,6 @@
 // The topic tree: its largest branches, or every topic by name with branches that open in place.
 import { ApiError, get, queryString } from './api.js';
-import { branchCard, branchTable, matchButton, offerRemedy, retainedLoader } from './branches.js';
+import { branchCard, branchTable, offerRemedy, retainedLoader, selectedTopicsCard } from './branches.js';
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote, withMessages } from './command.js';
 import { h, update } from './dom.js';
@@ -30,20 +30,24 @@ const ORDERS = {
 export function topicsView(view) {
   const topic = view.params.get('topic'), target = searchBox('Go to a topic string', null);
   const summary = stack(), list = stack(), pager = new Pager();
-  const sort = select(ORDERS, view.params.get('sort')), match = searchBox('Search this level', view.params.get('match'));
+  const sort = select(ORDERS, view.params.get('sort')), match = searchBox('Pattern or text', view.params.get('match'));
+  const application = searchBox('Application', view.params.get('application'));
   sort.name = 'sort';
   match.name = 'match';
-  const query = () => ({ topic, sort: sort.value, match: match.value || null, unfold: view.params.get('unfold') });
+  application.name = 'application';
+  const query = () => ({ topic, sort: sort.value, match: match.value || null, application: application.value || null,
+    unfold: view.params.get('unfold') });
+  const surveyQuery = () => ({ ...query(), match: patternOf(match.value, topic) });
   const apply = () => {
     view.remember(query());
     pager.restart();
   };
   const go = () => location.assign(`#topics${queryString({ topic: target.value || null, sort: sort.value })}`);
   view.show('Topics', form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
-    summary, filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
+    summary, filters(apply, h('label', {}, 'Sort by ', sort), match, application), list, pager.element);
   /** @type {DOMStringMap} */
   let chosen = {};
-  const offerChosen = () => offerRemedy(topic, chosen);
+  const offerChosen = () => offerRemedy(surveyQuery(), chosen);
   view.element.onclick = ({ target: clicked }) => {
     if (!(clicked instanceof HTMLElement) || !clicked.dataset.remedy) return;
     chosen = { ...clicked.dataset };
@@ -64,7 +68,7 @@ export function topicsView(view) {
   /** @returns {Promise<import('./branches.js').Survey | undefined>} Nothing for the list by name, which needs less authority. */
   const loadSurvey = async () => {
     try {
-      if (sort.value !== 'name') return await get('qmgrd/branches', query());
+      if (sort.value !== 'name') return await get('qmgrd/branches', surveyQuery());
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 403) throw error;
       sort.value = 'name';
@@ -81,13 +85,13 @@ export function topicsView(view) {
     const rows = survey ? [] : await treeRows(page.children, opened, 0), value = page.self.retained && await loadRetained(page.self.topic);
     return () => {
       points.push([page.time, page.topics]);
-      match.hidden = !survey;
+      match.hidden = application.hidden = !survey;
       update(summary, columns(...topic === null
         ? [chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), survey ? branchCard(survey) : treeCard(page)]
         : topicCards(page, survey), value));
       update(list, sort.disabled && h('p', { class: 'muted' }, 'Sizes and remedies need DSP authority over this topic.'),
         survey ? branchTable(survey, query()) : nameTable(page, rows, opened),
-        !!survey?.rows.length && match.value && matchButton('Remedy for the matching branches…', match.value));
+        survey && selectedTopicsCard(survey));
       pager.show(page.children.length, page.next, page.self.children);
       if (survey) pager.element.hidden = true;
     };
@@ -100,6 +104,17 @@ export function topicsView(view) {
       pager.element.hidden = true;
     };
   })));
+}
+
+/**
+ * Turns what the user has typed into a pattern for whole topic strings of a branch. The row that results shows it.
+ * @param {string} text A pattern, with or without the branch's own levels, or a text to search for. @param {string | null} topic
+ */
+function patternOf(text, topic) {
+  if (!text) return null;
+  const prefix = topic === null ? '' : `${topic}/`, below = text.startsWith(prefix) ? text.slice(prefix.length) : text;
+  if (/(^|\/)[+#](\/|$)/.test(below)) return prefix + below;
+  return prefix.replace(/[*?%]/g, '%$&') + (/[*?]/.test(below) ? below : `*${below.replaceAll('%', '%%')}*`);
 }
 
 /** A topic that a remedy has left unused goes while its page is open. @param {string} topic */
