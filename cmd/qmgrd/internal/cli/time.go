@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/timezone"
 )
 
 // TimeForms lists, for the help of a flag, what ParseTime accepts.
@@ -21,10 +23,19 @@ func ParseTime(flag, text string) (time.Time, error) {
 	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
 		return time.Now().Add(-age), nil
 	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return t, nil
+	if t, err := time.Parse(time.RFC3339, text); err == nil {
+		return t, nil
+	}
+	for _, layout := range []string{time.DateTime, time.DateOnly} {
+		t, err := time.ParseInLocation(layout, text, time.Local)
+		if err != nil {
+			continue
 		}
+		if err := timezone.Check(); err != nil {
+			return time.Time{}, fmt.Errorf("--%s %s: %w; correct it, or give an age or a time with an offset, such as 2026-01-31T14:00:00+09:00",
+				flag, text, err)
+		}
+		return t, nil
 	}
 	return time.Time{}, fmt.Errorf("--%s %s: use an age such as 1h or 7d, or a time such as '2026-01-31 14:00:00'", flag, text)
 }
