@@ -24,6 +24,7 @@ type messageFlags struct {
 	correlID   string
 	replyTo    string
 	count      int
+	none       bool // --count 0; without the flag, count is 0 too, and means all
 	wait       float64
 	json       bool
 	file       bool
@@ -38,9 +39,10 @@ type messageFlags struct {
 	switchBefore map[int]string // the flag without a value that directly precedes an argument, by the argument's index
 }
 
-// check looks at what was typed before anything is asked of a queue manager.
+// check validates the flags before the command connects, and sets none.
 func (f *messageFlags) check(c *cobra.Command) error {
 	changed := func(name string) bool { return c.Flags().Lookup(name) != nil && c.Flags().Changed(name) }
+	f.none = changed("count") && f.count == 0
 	id, err := hex.DecodeString(f.correlID)
 	switch {
 	case f.count < 0 || f.wait < 0:
@@ -66,7 +68,7 @@ func (f *messageFlags) takeMessage(c *cobra.Command, rest []string) error {
 	switch text := rest[0]; {
 	case f.file:
 		return errors.New("--file reads standard input, so it cannot be combined with MESSAGE; to send a file, use --file <FILE")
-	case f.count != 0:
+	case f.count != 0 || f.none:
 		return errors.New("--count cannot be combined with MESSAGE, which is sent once")
 	case text == "-" && c.ArgsLenAtDash() < 0:
 		return errors.New("omit MESSAGE to read standard input, or write -- before it to send a hyphen")

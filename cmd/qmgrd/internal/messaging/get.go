@@ -43,7 +43,7 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			request := api.GetRequest{Queue: args[1], Browse: browse, Filter: filter, Count: f.count,
+			request := api.GetRequest{Queue: args[1], Browse: browse, Filter: filter, Count: f.count, None: f.none,
 				Properties: f.separatesProperties(&r), WaitMillis: int64(f.wait * 1000)}
 			n, err := take(e, p, request, f.layout(e))
 			if err != nil {
@@ -52,7 +52,7 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if !browse {
 				announceRemoved(e, n, args[1])
 			}
-			if n == 0 && f.count == 0 && e.PrintsToTerminal() {
+			if n == 0 && f.count == 0 && !f.none && e.PrintsToTerminal() {
 				e.Hint("No message is available on %s.", args[1])
 			}
 			if n < f.count {

@@ -17,6 +17,9 @@ func readMessages(input io.Reader, f messageFlags, send func(body []byte) error,
 	if f.message != nil {
 		return errors.Join(send([]byte(*f.message)), flush())
 	}
+	if f.none {
+		return nil
+	}
 	if f.file {
 		body, err := io.ReadAll(io.LimitReader(input, maxLine+1))
 		if err != nil {

@@ -33,9 +33,11 @@ func (p *mqiPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
 		t.options.Wait = mq.Forever
 	}
 	q, err := p.openForInput(r)
-	if err == nil && r.Browse {
+	switch {
+	case err != nil || r.None:
+	case r.Browse:
 		err = t.browse(p.ctx, q)
-	} else if err == nil {
+	default:
 		err = t.get(p.ctx, q)
 	}
 	return t.Taken, remoteError(err)

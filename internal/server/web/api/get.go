@@ -45,6 +45,7 @@ type GetRequest struct {
 	Sample       bool // get as IBM's amqsget does, which converts text
 	Filter       Filter
 	Count        int   // 0 for all
+	None         bool  // only open the queue or the subscription
 	WaitMillis   int64 // for each message
 }
 
@@ -78,7 +79,7 @@ func (c *Client) Get(ctx context.Context, r GetRequest, to Receiver) (Taken, err
 	if r.WaitMillis != Forever {
 		query.Set("wait", fmt.Sprint(r.WaitMillis))
 	}
-	if r.Count > 0 {
+	if r.Count > 0 || r.None {
 		query.Set("count", strconv.Itoa(r.Count))
 	}
 	taken, _, err := c.receive(ctx, post(path, query, nil), !r.Browse, to)

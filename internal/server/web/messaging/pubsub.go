@@ -116,11 +116,9 @@ func (s *Service) postSubscribe(w http.ResponseWriter, r *http.Request) error {
 	if forever {
 		wait = idleGet
 	}
-	count := int64(0)
-	if v := q.Get("count"); v != "" {
-		if count, err = exchange.ParseInt("count", v, 1, 1<<31-1); err != nil {
-			return err
-		}
+	count, err := countOf(q)
+	if err != nil {
+		return err
 	}
 	ack, err := wantsAcks(q, false, false)
 	if err != nil {
@@ -151,7 +149,7 @@ func (s *Service) postSubscribe(w http.ResponseWriter, r *http.Request) error {
 	}
 	g := &getter{s: s, x: x, r: r, md: *md, gmo: *gmo, wait: wait, out: out, props: true}
 	defer g.listen(w, ack)()
-	for count == 0 || int64(g.n) < count {
+	for int64(g.n) < count {
 		more, err := g.one()
 		if err != nil {
 			return out.End(g.n, g.failed(err))

@@ -3,6 +3,7 @@ package messaging
 import (
 	"errors"
 	"maps"
+	"math"
 	"net/http"
 	"net/url"
 	"time"
@@ -21,11 +22,9 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	count := int64(0)
-	if v := q.Get("count"); v != "" {
-		if count, err = exchange.ParseInt("count", v, 1, 1<<31-1); err != nil {
-			return err
-		}
+	count, err := countOf(q)
+	if err != nil {
+		return err
 	}
 	ack, err := wantsAcks(q, g.browse, true)
 	if err != nil {
@@ -55,7 +54,7 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer g.listen(w, ack)()
-	for count == 0 || int64(g.n) < count {
+	for int64(g.n) < count {
 		more, err := g.one()
 		if err != nil {
 			return g.out.End(g.n, g.failed(err))
@@ -65,6 +64,14 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return g.close()
+}
+
+// countOf returns the most messages that a request takes.
+func countOf(q url.Values) (int64, error) {
+	if q.Get("count") == "" {
+		return math.MaxInt64, nil
+	}
+	return exchange.ParseInt("count", q.Get("count"), 0, math.MaxInt32)
 }
 
 // newGetter reads from the query which messages to get, and how. The caller sets x and out.
