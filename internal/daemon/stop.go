@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -198,6 +199,9 @@ func (d *daemon) recordEnd(previous string) {
 	}
 	if d.messagesLost {
 		state.LossAt = d.clk.Now().UnixNano()
+	}
+	if s.Served {
+		state.Discarded = d.qm.Discards().Count(discard.Stopped)
 	}
 	if d.releaseErr != nil {
 		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(d.releaseErr).Msg("the queue manager did not shut down cleanly")

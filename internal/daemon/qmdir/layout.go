@@ -68,6 +68,8 @@ type State struct {
 	// LossAt is when a stop last failed to save NPMCLASS(HIGH) messages, in Unix nanoseconds. WriteState carries it over, because
 	// the next process may start before a waiting stop has read it.
 	LossAt int64 `json:"lossAt,omitempty"`
+	// Discarded is the number of nonpersistent messages that the stop has discarded, as the log reports them.
+	Discarded int64 `json:"discarded,omitempty"`
 	// Release is the version.Number of the last program that created, restored or ran the queue manager. WriteState carries it over,
 	// so that a failed start leaves it. Releases up to 0.9.0 remove it.
 	Release int32 `json:"release,omitempty"`
@@ -83,6 +85,16 @@ func (s State) OfThisRelease() State {
 func AwaitsUpgrade(dir string) bool {
 	s, err := readState(dir)
 	return err == nil && s.Release == 0
+}
+
+// DiscardedAtStop returns how many nonpersistent messages the last stop has discarded. It is 0 once the queue manager has started again.
+func DiscardedAtStop(dataDir, qm string) int64 {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return 0
+	}
+	s, _ := readState(dir) // a file that cannot be read records none
+	return s.Discarded
 }
 
 func readState(dir string) (State, error) {

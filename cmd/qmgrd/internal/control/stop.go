@@ -41,6 +41,9 @@ func StopCommand(e *cli.Env) *cobra.Command {
 			default:
 				err = stopWith(e, dir, args[0], api.StopRequest{Mode: mode, Reconnect: reconnect}, wait)
 			}
+			if wait && !standbyOnly && (err == nil || errors.Is(err, qmdir.ErrMessagesLost)) {
+				reportDiscarded(e, dir, args[0])
+			}
 			return withoutAdvice(err)
 		}}
 	c.Flags().BoolVarP(&switchover, "switchover", "s", false, "let the standby instance or a replica take over")
@@ -52,6 +55,13 @@ func StopCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVarP(&wait, "wait", "w", false, "return when the queue manager has ended")
 	c.Flags().BoolVarP(&reconnect, "reconnect", "r", false, "tell reconnectable clients to reconnect")
 	return c
+}
+
+// reportDiscarded says how many nonpersistent messages a stop has discarded, if there were any.
+func reportDiscarded(e *cli.Env, dir, qm string) {
+	if n := qmdir.DiscardedAtStop(dir, qm); n > 0 {
+		fmt.Fprintf(e.Stderr, "The stop discarded %s. AMQ7493W in the log names the queues.\n", cli.Counted(int(n), "nonpersistent message"))
+	}
 }
 
 func stopMode(quiesce, immediate, preempt bool) (string, error) {
