@@ -14,6 +14,8 @@ type Identity struct {
 	Admin  bool   // may do everything: root, the manager's own user, members of the administrators' groups
 	Origin string // "local", "mqsc", "channel NAME", for logs
 
+	Login string // the user of the password file whose password was given, who may differ from User; blank otherwise
+
 	Unproven bool // the name is an administrator's, by the client's word alone: it gives nothing
 
 	GroupsUnknown bool // the directory has yet to supply Groups

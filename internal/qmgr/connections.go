@@ -95,6 +95,18 @@ func (cs *Connections) Stop(extConn, id string) error {
 	return nil
 }
 
+// EndLogins breaks the connections whose login is revoked, and returns their number for each login.
+func (cs *Connections) EndLogins(revoked func(login string) bool) map[string]int {
+	ended := map[string]int{}
+	for _, c := range cs.list() {
+		if revoked(c.who.Login) {
+			c.Break()
+			ended[c.who.Login]++
+		}
+	}
+	return ended
+}
+
 // ConnFilter chooses connections before their rows are built. The zero value chooses all.
 type ConnFilter struct {
 	ID string // a complete CONN, or empty

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/qmgrd/qmgrd/internal/auth/retrymark"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
@@ -109,10 +110,14 @@ func (dl *deadLetters) disposeGenerated(u *uow, what string, d undelivered) {
 	_, _ = dl.dispose(u, &d)
 }
 
-// Undeliverable is Dispose for a caller that keeps the message if DEADQ does not take it.
+// Undeliverable is Dispose for a caller that chooses the destination, and keeps the message if DEADQ does not take it.
 func (c *Conn) Undeliverable(_ context.Context, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
-	_, err := c.Dispose(mover.Undelivered{MD: *md, Data: body, To: mover.Destination{Queue: queue, QMgr: qmgr}, Reason: why,
-		NoSyncpoint: !sync})
+	msg := mover.Undelivered{MD: *md, Data: body, To: mover.Destination{Queue: queue, QMgr: qmgr}, Reason: why, NoSyncpoint: !sync}
+	if !c.who.Admin && !c.opt.Internal && !c.mayUseDestination(queue, qmgr) {
+		msg.MD = c.headOfUndelivered(md).MD // first, because the default context would replace the mark
+		retrymark.Set(&msg.MD)
+	}
+	_, err := c.Dispose(msg)
 	return err
 }
 
@@ -125,7 +130,9 @@ func (c *Conn) Dispose(msg mover.Undelivered) (outcome mover.Outcome, err error)
 	}
 	defer c.verb.Unlock()
 	head := c.headOfUndelivered(&msg.MD)
-	reports := c.m.exceptionReports(head, msg.Data, msg.Reason)
+	c.markForeignLetter(head, msg.Data)
+	reports := c.m.exceptionReports(head, msg.Data, msg.Reason) // a channel's has its authority, and may be all that is left of the message
+	c.withholdReportData(&head.MD)
 	u := &uow{}
 	if sync {
 		if rc := c.room(1 + len(reports)); rc != 0 {

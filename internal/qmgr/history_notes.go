@@ -57,6 +57,7 @@ func (c *Conn) historyParty() *history.Party {
 // ActAsOperator makes the history record all further puts and gets of the connection, the gets as the given action.
 // It must be called between units of work.
 func (c *Conn) ActAsOperator(action history.Op) {
+	c.onlyMoves = true
 	if c.m.tracer.history != nil {
 		p := *c.historyParty()
 		p.Action, c.byOperator = action, true

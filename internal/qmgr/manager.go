@@ -302,7 +302,7 @@ func (m *Manager) logLost(err error) {
 		if o := m.catalog.ByQueueID(id); o != nil {
 			name = o.Name
 		} else if id == store.StashQID {
-			name, why = RetainedQueue, "has NPMCLASS(HIGH) or retained messages from MQTT"
+			name, why = RetainedQueue, "has NPMCLASS(HIGH) or retained messages from MQTT, qmgrd publish or the console"
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
 			Msgf("some or all of the nonpersistent messages on queue %s, which %s, could not be saved at shutdown of the "+

@@ -37,6 +37,8 @@ func (p *putting) admitToQueue() (rc mqi.RC) {
 			if !to.res.remote {
 				c.markForeignReply(md)
 			}
+			c.markForeignLetter(p.head, p.body)
+			c.withholdReportData(md)
 			return 0
 		})
 	}

@@ -13,6 +13,14 @@ import (
 type QueuedMessage struct {
 	Token     mqi.Token
 	Available bool // a browse would find it
+
+	segmentOf *LogicalMessage // nil unless it is a segment
+}
+
+// LogicalMessage identifies the message that segments belong to.
+type LogicalMessage struct {
+	Group  mqi.ID
+	Number int32
 }
 
 // walkSlice is how many messages Messages reads each time it holds the queue's lock.
@@ -31,13 +39,33 @@ func (q *Queue) Messages() iter.Seq[QueuedMessage] {
 			slice, search.Now = slice[:0], q.m.opt.Clock.Now().UnixMilli()
 			q.under(func() {
 				q.msgs.Walk(search.Reader, end, walkSlice, func(slot uint32, e index.Entry) {
-					slice = append(slice, QueuedMessage{makeToken(q.qid, slot, e.Seq), q.msgs.Available(&search, slot)})
+					message := QueuedMessage{Token: makeToken(q.qid, slot, e.Seq), Available: q.msgs.Available(&search, slot)}
+					if part := q.msgs.PartAt(slot); part.Segment() {
+						message.segmentOf = &LogicalMessage{part.Group, part.Seq}
+					}
+					slice = append(slice, message)
 				})
 			})
 			for _, message := range slice {
 				if !yield(message) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// Segments yields those of Messages that are segments, each with its logical message.
+func (q *Queue) Segments() iter.Seq2[mqi.Token, LogicalMessage] {
+	return func(yield func(mqi.Token, LogicalMessage) bool) {
+		var hasParts bool
+		q.under(func() { hasParts = q.msgs.HasParts() })
+		if !hasParts {
+			return
+		}
+		for message := range q.Messages() {
+			if message.segmentOf != nil && !yield(message.Token, *message.segmentOf) {
+				return
 			}
 		}
 	}

@@ -12,13 +12,20 @@ import (
 )
 
 // Nonpersistent retained publications survive a clean stop if SYSTEM.RETAINED.PUB.QUEUE has NPMCLASS(HIGH).
-// Those of MQTT clients always do.
+// Those of MQTT clients, qmgrd publish and the console always do.
 
-// applTypeMQTT is the PutApplType with which an MQTT client's nonpersistent publication is retained, here and on other queue managers.
+// applTypeSaved is the PutApplType of a nonpersistent retained publication that every clean stop saves, here and on other queue managers.
 // It is above MQAT_USER_LAST, and subscribers never see it, because their copies have MQAT_QMGR_PUBLISH.
-const applTypeMQTT = 0x4D515454
+const applTypeSaved = 0x4D515454
 
-func isFromMQTT(head []byte) bool { return msghead.PutApplType(head) == applTypeMQTT }
+func isAlwaysSaved(head []byte) bool { return msghead.PutApplType(head) == applTypeSaved }
+
+// savesRetained reports whether a clean stop saves what the connection retains with a descriptor, whatever NPMCLASS says.
+// qmgrd publish and the console are known by their names, because the MQI has no option for this. They can ask for a nonpersistent value.
+func (c *Conn) savesRetained(given *mqi.MD) bool {
+	isOwnTool := c.opt.ApplName == "qmgrd" || c.opt.ApplName == "qmgrd console"
+	return c.opt.topicClient != nil || isOwnTool && given.Persistence == mqi.MQPER_PERSISTENCE_AS_Q_DEF
+}
 
 var errRetainedDuringStop = errors.New("a retained publication was replaced or cleared while they were being saved")
 
@@ -30,7 +37,7 @@ func closeStore(m *Manager, mode store.StopMode) error {
 	discarded := retained.Nonpersistent()
 	var lost error
 	if saves {
-		discarded, lost = retained.Save(m.opt.Store, func(head []byte) bool { return high || isFromMQTT(head) })
+		discarded, lost = retained.Save(m.opt.Store, func(head []byte) bool { return high || isAlwaysSaved(head) })
 	}
 	m.Discarded(discard.Event{Reason: discard.Stopped, Count: discarded, Object: RetainedQueue, Detail: "nonpersistent retained publications"})
 	m.opt.History.End() // it has the discards of the stop, and writes them while the store closes
@@ -58,7 +65,7 @@ func closeStore(m *Manager, mode store.StopMode) error {
 func (subs *Subscriptions) restoreRetained() {
 	m, wasHigh := subs.m, false
 	err := subs.retain.Restore(m.opt.Store, m.opt.Clock.Now(), func(c *retain.Change) error {
-		wasHigh = wasHigh || !isFromMQTT(c.Head)
+		wasHigh = wasHigh || !isAlwaysSaved(c.Head)
 		if rc := m.spillRetained(c); rc != 0 {
 			return mqi.E("restore", RetainedQueue, rc)
 		}

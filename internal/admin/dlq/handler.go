@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/partnermark"
+	"github.com/qmgrd/qmgrd/internal/auth/retrymark"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -196,9 +197,14 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 	if now.Before(st.next) {
 		return nil
 	}
+	withheld := false // a rule would have delivered it, so a later one must not discard it as a failure
 	for i := range h.t.rules {
 		r := &h.t.rules[i]
 		if !r.fits(d) || st.tried.of(r) >= max(r.retry, 1) {
+			continue
+		}
+		if d.wasRefused() && !r.selectsRefused() && (r.followsMessage() || withheld && r.action == deadDiscard) {
+			withheld = true
 			continue
 		}
 		if r.action == deadIgnore {
@@ -225,7 +231,11 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			return nil
 		}
 	}
-	h.say(Left, "message %X left on the queue: no more rules match", d.md.MsgID[:])
+	why := "no more rules match"
+	if withheld {
+		why = "its sender was not authorized, so only a rule with REASON(MQRC_NOT_AUTHORIZED) delivers it"
+	}
+	h.say(Left, "message %X left on the queue: %s", d.md.MsgID[:], why)
 	st.done = true
 	return nil
 }
@@ -249,7 +259,9 @@ func takeApart(d *deadMessage) (mqi.MD, xmitq.DeadLetter, []byte, error) {
 	if d.md.Format != mqi.MQFMT_DEAD_LETTER_HEADER {
 		return mqi.MD{}, xmitq.DeadLetter{}, nil, mqi.E("read", "MQDLH", mqi.MQRC_DLH_ERROR)
 	}
-	return xmitq.Exhume(&d.md, d.body)
+	inner, header, data, err := xmitq.Exhume(&d.md, d.body)
+	header.Reason = retrymark.Reason(&d.md, header.Reason)
+	return inner, header, data, err
 }
 
 // fits reports whether every pattern of the rule fits the message.

@@ -13,10 +13,10 @@ import (
 // maxDestinations limits the destinations that a Retrier remembers.
 const maxDestinations = 10_000
 
-// Retry moves the message under the browse cursor to the destination in its MQDLH, as ACTION(RETRY) does. The queue must
+// Retry moves the message under the browse cursor to the destination in its MQDLH, whatever its reason. The queue must
 // also be open for input with MQOO_SAVE_ALL_CONTEXT. After an error the caller must back out.
 func Retry(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) error {
-	r := Retrier{Conn: c, Source: in, Batch: c.NewBatch()}
+	r := Retrier{Conn: c, Source: in, Batch: c.NewBatch(), Refused: true}
 	return cmp.Or(r.One(ctx, nil), r.Batch.Commit())
 }
 
@@ -25,6 +25,8 @@ type Retrier struct {
 	Conn   *qmgr.Conn
 	Source qmgr.Handle
 	Batch  *qmgr.Batch
+	// Refused says that the user has selected the letters by the reason 2035 or by their identifiers. Otherwise those with 2035 fail.
+	Refused bool
 
 	results map[mover.Destination]error
 }
@@ -38,7 +40,7 @@ func (r *Retrier) One(ctx context.Context, browsed *mover.Message) (err error) {
 			return err
 		}
 	}
-	d, to, err := deadLetterOf(browsed)
+	d, to, err := r.deadLetterOf(browsed)
 	if err = cmp.Or(err, r.results[to]); err != nil {
 		return err
 	}
@@ -63,7 +65,7 @@ func (r *Retrier) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, to, err := deadLetterOf(m)
+	_, to, err := r.deadLetterOf(m)
 	if err != nil {
 		return err
 	}
@@ -102,7 +104,8 @@ func (r *Retrier) browse(ctx context.Context, limit int) (*mover.Message, error)
 	return mover.Get(ctx, r.Conn, r.Source, mover.Request{Options: options, Limit: limit})
 }
 
-func deadLetterOf(m *mover.Message) (d *deadMessage, to mover.Destination, err error) {
+// deadLetterOf takes a message apart, or says why it is not retried.
+func (r *Retrier) deadLetterOf(m *mover.Message) (d *deadMessage, to mover.Destination, err error) {
 	d = &deadMessage{md: m.MD, body: m.Data}
 	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
 		cause := "not a dead letter, so it names no destination"
@@ -110,6 +113,9 @@ func deadLetterOf(m *mover.Message) (d *deadMessage, to mover.Destination, err e
 			cause = "the dead-letter header is damaged"
 		}
 		return nil, to, mqi.Wrap("read", "MQDLH", mqi.MQRC_DLH_ERROR, errors.New(cause))
+	}
+	if d.wasRefused() && !r.Refused {
+		return nil, to, errRefused
 	}
 	return d, mover.Destination{Queue: d.dlh.DestQName, QMgr: d.dlh.DestQMgrName}, nil
 }

@@ -129,7 +129,11 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 			account, err = conn.AwaitAccount(ctx, o.User)
 		}
 		if err == nil {
-			return o.Identity(a.Channel, auth.DirectoryFunc(func(string) auth.Account { return extend(account, extra) })), nil
+			id := o.Identity(a.Channel, auth.DirectoryFunc(func(string) auth.Account { return extend(account, extra) }))
+			if nameIsProven {
+				id.Login = conn.FileLogin(a.Credentials.User)
+			}
+			return id, nil
 		}
 		o.Refused, o.Why, o.Unavailable = auth.StagePassword, err.Error(), errors.Is(err, auth.ErrUnavailable)
 	}

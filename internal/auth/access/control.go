@@ -141,6 +141,12 @@ func (ctl *Control) ReloadUsers(read func() *auth.Users) (changed bool) {
 	return true
 }
 
+// LoginDeleted reports whether qmgrd user delete has removed the Login of an identity. A user who is only missing from the file is not
+// deleted, because the file may be missing for a moment.
+func (ctl *Control) LoginDeleted(login string) bool {
+	return login != "" && ctl.sources().Users.WasDeleted(login)
+}
+
 // ReloadTLS reads certificates and keys again.
 func (ctl *Control) ReloadTLS() (warnings []string, err error) {
 	if ctl.opt.Security == nil {

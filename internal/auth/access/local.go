@@ -41,6 +41,9 @@ func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credenti
 		return ctl.AdmitLocal(ctx, id, c)
 	}
 	if o.Refused == auth.StageNone {
+		if proven != "" && !c.IsToken {
+			got.Login = conn.FileLogin(c.User)
+		}
 		return got, nil
 	}
 	user := id.User

@@ -77,6 +77,14 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 	return user, nil
 }
 
+// FileLogin returns a login name if Verify checks its password against the password file, and otherwise "".
+func (s *Sources) FileLogin(name string) string {
+	if _, inFile := s.Users.Find(name); inFile && s.Directory == nil {
+		return name
+	}
+	return ""
+}
+
 func directoryLogin(entry auth.Entry) Login {
 	return Login{User: entry.User, version: entry.DN + " " + entry.Stamp}
 }

@@ -43,6 +43,9 @@ func Explain(channel string) string {
 	if channel == ofReport {
 		return "it is the data of a report or of a returned dead letter, which never acts as a command or a trigger message"
 	}
+	if strings.HasPrefix(channel, "*") { // see package retrymark
+		return "it was put as a dead letter by a user without authority for its destination, and so never acts as a command or a trigger message"
+	}
 	return fmt.Sprintf("it arrived over channel %q, which has no MCAUSER, or whose user could not deliver it. To allow it, "+
 		"authenticate the partner, choose that channel's user with MCAUSER or a CHLAUTH record, authorize it, and send the message again",
 		channel)

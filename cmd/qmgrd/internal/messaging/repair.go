@@ -105,6 +105,7 @@ func repairCommand(e *cli.Env, action, participle, short, example string) *cobra
 		if err := r.count(c, f, qm); err != nil {
 			return err
 		}
+		r.Refused = action == "retry" && f.SelectsRefused()
 		return r.run(participle)
 	})
 	c.Flags().BoolVar(&all, "all", false, "select every message that is on the queue now")

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // Filter selects the messages that match all of its members that are set.
@@ -21,6 +23,9 @@ type Filter struct {
 
 // ReadsData reports whether the filter looks into messages, which MQGET cannot do.
 func (f Filter) ReadsData() bool { return f.Text != "" || f.Reason != 0 || f.Destination != "" }
+
+// SelectsRefused reports whether the filter lets a retry deliver dead letters that were refused for lack of authority.
+func (f Filter) SelectsRefused() bool { return f.MsgID != "" || f.Reason == mqi.MQRC_NOT_AUTHORIZED }
 
 // Totals is the progress of an action on messages. In the last one, each selected message is done, failed, held, gone or untried.
 type Totals struct {
@@ -71,7 +76,7 @@ const ApplRepair = "qmgrd messages"
 
 // CountMessages counts and marks the messages that match a filter.
 func (c *Client) CountMessages(ctx context.Context, queue string, f Filter) (Totals, error) {
-	totals, err := c.selectMessages(ctx, "count", queue, struct {
+	totals, err := c.selectMessages(ctx, "count", url.Values{"queue": {queue}}, struct {
 		All         bool `json:"all"`
 		DeadLetters bool `json:"deadLetters"`
 		Filter
@@ -87,6 +92,7 @@ type Repair struct {
 	Action      string // move, retry or delete
 	Queue, Mark string
 	To          string // the destination of a move
+	Refused     bool   // the filter of the count SelectsRefused
 	DryRun      bool   // only opens the queues, and reports the failures that this shows
 }
 
@@ -96,15 +102,20 @@ func (c *Client) Repair(ctx context.Context, r Repair) (*Totals, error) {
 	if r.DryRun {
 		selection["dryRun"] = true
 	}
-	return c.selectMessages(ctx, r.Action, r.Queue, selection)
+	query := url.Values{"queue": {r.Queue}}
+	if r.Refused {
+		query.Set("refused", "yes")
+	}
+	return c.selectMessages(ctx, r.Action, query, selection)
 }
 
-func (c *Client) selectMessages(ctx context.Context, action, queue string, selection any) (*Totals, error) {
+func (c *Client) selectMessages(ctx context.Context, action string, query url.Values, selection any) (*Totals, error) {
 	body, err := json.Marshal(selection)
 	if err != nil {
 		return nil, err
 	}
-	r := post(MessagesPath+"/"+action, url.Values{"queue": {queue}, "appl": {ApplRepair}}, bytes.NewReader(body))
+	query.Set("appl", ApplRepair)
+	r := post(MessagesPath+"/"+action, query, bytes.NewReader(body))
 	r.ContentType = "application/json"
 	if action == "count" {
 		r = readOnly(r)

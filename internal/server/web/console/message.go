@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/auth/retrymark"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
@@ -75,6 +76,10 @@ func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
 			break
 		}
 	}
+	if m.DLH != nil && retrymark.Is(&md) {
+		m.DLH.Reason = retrymark.Reason(&md, m.DLH.Reason)
+		m.Reason = constant(m.DLH.Reason, "MQRC")
+	}
 	m.data = d.data
 	d.readBody()
 	return m
@@ -87,6 +92,7 @@ func Outline(md mqi.MD, _ mqi.Token, data []byte, length int) Message {
 		return m
 	}
 	if h, _, err := mqi.ParseDLH(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}); err == nil {
+		h.Reason = retrymark.Reason(&md, h.Reason)
 		m.DLH = &h
 	}
 	return m

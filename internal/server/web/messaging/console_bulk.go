@@ -40,8 +40,9 @@ type bulkRequest struct {
 	DeadLetters bool   // a count groups them
 	DryRun      bool   // a move, retry or delete only checks them
 
-	mark   *mark // Before, parsed
-	filter filter
+	mark    *mark // Before, parsed
+	filter  filter
+	refused bool // a retry also delivers letters with reason 2035
 }
 
 // bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
@@ -60,6 +61,8 @@ type bulk struct {
 	out      *exchange.Lines
 	reported time.Time
 	deleting bool // the change log says so
+
+	anyMessage, bySelector qmgr.Handle // of the queue; the second is open only if the filter has a selector
 }
 
 // bulkAction is what to do with the message under the browse cursor.
@@ -99,6 +102,10 @@ func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkReque
 	if err = decodeSelection(body, &req); err != nil {
 		return req, err
 	}
+	if req.refused, err = exchange.YesNoOf("refused", r.URL.Query()); err != nil {
+		return req, err
+	}
+	req.refused = req.refused || len(req.Messages) > 0 || req.SelectsRefused()
 	switch req.filter, err = newFilter(req.Filter); {
 	case err != nil:
 	case r.URL.Query().Has("messageId"), r.URL.Query().Has("correlationId"), r.URL.Query().Has("wait"):
@@ -149,15 +156,17 @@ func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) 
 	defer x.close()
 	req, err := s.readBulkRequest(r, name)
 	b := &bulk{messageCursor: x, bulkRequest: req, s: s, actor: actorOf(r), batch: x.c.NewBatch(), groups: map[api.DeadLetterCount]int{}}
+	b.anyMessage = x.h
 	if err == nil && req.Selector != "" {
 		err = x.open(r.Context(), req.Selector, action.options)
+		b.bySelector = x.h
 	}
 	if name == "delete" {
 		x.c.ActAsOperator(history.Delete)
 	} else if action.options == removing {
 		x.c.ActAsOperator(history.Move)
 	}
-	b.retrier = dlq.Retrier{Conn: x.c, Source: x.h, Batch: b.batch}
+	b.retrier = dlq.Retrier{Conn: x.c, Source: x.h, Batch: b.batch, Refused: req.refused}
 	if req.DryRun {
 		b.onlyCheck(name, &action)
 	}
@@ -236,12 +245,20 @@ func (b *bulk) eachCounted(ctx context.Context, action bulkAction) (err error) {
 	}
 	action.size = max(action.size, b.filter.size())
 	unvisited := b.mark.count
+	segments, err := b.matchingSegments(ctx)
+	if err != nil {
+		b.Untried = unvisited
+		return err
+	}
 	for token := range b.mark.tokens(b.queue) {
 		if !b.reachedLimit(action) { // it can be 0
 			unvisited--
-			b.gmo.MatchOptions, b.gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
-			b.filter.narrow(&b.md, &b.gmo)
-			err = b.visit(ctx, action)
+			f := &b.filter
+			if segments[token] {
+				f = &filter{}
+			}
+			b.selectToken(token, f)
+			err = b.visit(ctx, action, f)
 		}
 		if err != nil || b.reachedLimit(action) {
 			b.Untried = unvisited
@@ -263,7 +280,7 @@ func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
 			b.Untried = len(b.Messages) - i
 			return err
 		}
-		if err := b.visit(ctx, action); err != nil {
+		if err := b.visit(ctx, action, &b.filter); err != nil {
 			b.Untried = len(b.Messages) - i - 1
 			return err
 		}
@@ -272,21 +289,21 @@ func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
 }
 
 // visit browses the selected message, and applies the action if the filter accepts it. It returns an error if the action must stop.
-func (b *bulk) visit(ctx context.Context, action bulkAction) error {
+func (b *bulk) visit(ctx context.Context, action bulkAction, f *filter) error {
 	describe := console.Outline
-	if action.shows || b.filter.Text != "" {
+	if action.shows || f.Text != "" {
 		describe = console.Decode
 	}
 	m, err := b.nextAs(ctx, action.size, describe)
 	switch {
 	case exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
-		if !b.filter.hides() {
+		if !f.hides() {
 			b.missed(b.gmo.MsgToken)
 		}
 		err = nil
 	case err != nil:
 		b.Fail(1, err)
-	case b.filter.accepts(m):
+	case f.accepts(m):
 		err = b.attempt(ctx, action, m)
 	}
 	return cmp.Or(err, b.advance(ctx))
