@@ -20,8 +20,12 @@ func TestGroupDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	for _, release := range testnet.ReleasesSince(testnet.EighthRelease) {
+		modes := []string{"off", "persistent", "all"}
+		if testnet.IsSince(testnet.TenthRelease, release) {
+			modes = []string{"off", "on"}
+		}
 		for how, end := range testnet.Ends {
-			for _, mode := range []string{"off", "persistent", "all"} {
+			for _, mode := range modes {
 				t.Run(release+" "+how+" "+mode, func(t *testing.T) { openGroup(t, release, mode, end) })
 			}
 		}
