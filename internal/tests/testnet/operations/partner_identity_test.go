@@ -51,8 +51,9 @@ func nextReply(t *testing.T, a *testnet.Node) (text string) {
 	}
 }
 
+// retryDeadLetters includes those that were refused with 2035.
 func retryDeadLetters(t *testing.T, n *testnet.Node) {
-	administer(t, n, "/qmgrd/messages/retry?queue=DLQ", `{"all":true}`)
+	administer(t, n, "/qmgrd/messages/retry?queue=DLQ&refused=yes", `{"all":true}`)
 }
 
 func administer(t *testing.T, n *testnet.Node, path, body string) {
