@@ -39,6 +39,19 @@ DEFINE QALIAS(Y) TARGET(R%[2]d)`, round%2, 1-round%2)
 			sent++
 		}
 	})
+	reader := n.Connect()
+	running.Go(func() { // its handle must not make the second alias fail
+		for ; !stop.Load(); time.Sleep(2 * time.Millisecond) {
+			q, err := reader.Open(t.Context(), "Y", mq.InquireMode)
+			if err == nil {
+				err = q.Close(t.Context())
+			}
+			if err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
 	for round := range testnet.Rounds(t, 10, 100) {
 		testnet.Eventually(t, "an apply that finds the alias closed", func() bool {
 			r := n.Apply(script(round+1), apply.Run, false)
