@@ -19,7 +19,8 @@ func TestApplyBetweenReleases(t *testing.T) {
 		}
 		out := r.must("qmgrd apply "+qm+" -", "DEFINE QLOCAL(A)\n")
 		_, id, advertised := strings.Cut(strings.TrimSpace(out), " --undo ")
-		if got := r.run("qmgrd changes "+qm+" --undo "+id, ""); !advertised || got.code != 20 || !strings.Contains(got.stderr, "leave out --run") {
+		if got := r.run("qmgrd changes "+qm+" --undo "+id, ""); !advertised || got.code != 20 || !strings.Contains(got.stderr,
+			"leave out --run") {
 			t.Fatalf("after\n%s\nthe undo gives %v", out, got)
 		}
 		r.mqsc(r.must("qmgrd changes "+qm+" --undo "+strings.TrimSuffix(id, " --run"), ""))

@@ -31,7 +31,8 @@ func TestAFailingFlowIsNamed(t *testing.T) {
 		r.put("F.IN", "<n>1</n>")
 		r.lacks(r.findings(), "Flow errors")
 		r.put("F.IN", "<n>secret</n>")
-		r.contains(r.findings(), "{flow F Flow errors count 3, last 0s ago; node MAP: NUMBER:2:1: BIP2521", "secret", "[{queue BO No consumer")
+		r.contains(r.findings(), "{flow F Flow errors count 3, last 0s ago; node MAP: NUMBER:2:1: BIP2521", "secret",
+			"[{queue BO No consumer")
 		r.equal("severe", r.examine()[0].Severe, true)
 
 		examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
@@ -135,7 +136,8 @@ func TestAFailingFlowIsNamed(t *testing.T) {
 }
 
 func TestAReplyThatArrivedIsNotMissing(t *testing.T) {
-	for name, nodes := range map[string]string{"in the result": "BOOM THROW; OUTQ > BOOM", "before the AGGREPLY node": "STEP COMPUTE MODULE(NoC)"} {
+	for name, nodes := range map[string]string{"in the result": "BOOM THROW; OUTQ > BOOM",
+		"before the AGGREPLY node": "STEP COMPUTE MODULE(NoC)"} {
 		scenario(t, "if the flow fails "+name, func(r *rig) {
 			r.module("COMPUTE", "NoC", "IF InputRoot.XMLNSC.Reply = 'c' THEN THROW USER EXCEPTION; END IF; SET OutputRoot = InputRoot;")
 			r.pair(60, 0, nodes)

@@ -38,7 +38,8 @@ func FuzzSubstitute(f *testing.F) {
 	f.Add("DEF QL(A) +\n DESCR('+V+'); END", "x') REPLACE; DELETE QLOCAL('A")
 	f.Add("DEF QL(+V+) DESCR(+V+)-", "A) PURGE(")
 	f.Fuzz(func(t *testing.T, script, value string) {
-		if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) || len(value) > 100 || len(script) > 300 {
+		if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) || len(value) > 100 ||
+			len(script) > 300 {
 			return
 		}
 		_, _ = io.Copy(io.Discard, Substitute(strings.NewReader(script), map[string]string{"V": value})) // it must not panic

@@ -319,7 +319,8 @@ func TestPortChannelMovesOnlyOnRequest(t *testing.T) {
 			mustExit(t, applyWith(n, at(next), apply.Run, apply.RestartAll), 10, "It still listens on "+old)
 			taken.Close()
 			wantOpen(t, old, next)
-			mustExit(t, applyWith(n, strings.Replace(at(old), "127.0.0.1", "192.0.2.1", 1), apply.Run, apply.RestartAll), 10, "still listens")
+			mustExit(t, applyWith(n, strings.Replace(at(old), "127.0.0.1", "192.0.2.1", 1), apply.Run, apply.RestartAll), 10,
+				"still listens")
 			wantOpen(t, old, next)
 			mustExit(t, applyWith(n, at(next), apply.Run, apply.RestartAll), 0)
 			wantOpen(t, next, old)

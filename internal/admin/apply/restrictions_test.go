@@ -65,7 +65,8 @@ func TestEveryRestrictionComesFirstOrNeedNot(t *testing.T) {
 			if command == "" {
 				continue
 			}
-			r := n.Apply("DEFINE QLOCAL(NEW); DEFINE AUTHINFO(STRICT) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED) ADOPTCTX(NO)\n"+command, apply.DryRun, false)
+			r := n.Apply("DEFINE QLOCAL(NEW); DEFINE AUTHINFO(STRICT) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED) ADOPTCTX(NO)\n"+command,
+				apply.DryRun, false)
 			before, _, found := strings.Cut(r.Script(), "DEFINE QLOCAL('NEW')")
 			if r.Failed() || !found || !strings.Contains(before, keyword+"(") {
 				t.Errorf("%s does not come first:\n%s", keyword, r.Script())

@@ -78,7 +78,8 @@ func TestKillDuringASwitchLeavesTheOldSubscriptionsOrTheNew(t *testing.T) {
 		} else {
 			delay = delay * 11 / 10
 		}
-		if all, own := strings.Count(defined, "GEN."), strings.Count(defined, fmt.Sprintf("GEN.%d.", current)); all != subscriptions+1 || own != all {
+		if all, own := strings.Count(defined, "GEN."), strings.Count(defined, fmt.Sprintf("GEN.%d.", current)); all != subscriptions+1 ||
+			own != all {
 			t.Fatalf("%d of %d objects are of generation %d", own, all, current)
 		}
 		if got := n.Drain("A"); len(got) < len(accepted) || len(got) > len(accepted)+1 || !slices.Equal(got[:len(accepted)], accepted) {

@@ -151,7 +151,10 @@ func (m *routing) leadsToQueue(name int) bool {
 
 // isUsed reports whether a definition names a local queue.
 func (m *routing) isUsed(queue int) bool {
-	return queue == streamQueue || slices.ContainsFunc(m.names[:], func(n modelName) bool { return n.kind != absentName && n.to == queue }) ||
+	return queue == streamQueue || slices.ContainsFunc(m.names[:], func(n modelName) bool {
+		return n.kind != absentName &&
+			n.to == queue
+	}) ||
 		slices.ContainsFunc(m.subs[managedSubs:], func(s modelSub) bool { return s.defined && s.queue == queue })
 }
 

@@ -33,7 +33,8 @@ func TestUndoRestartsAsItIsTold(t *testing.T) {
 		testnet.Channel(n, partner, "")
 		n.MQSC("START CHANNEL(QM1.QM2)")
 		n.WaitFor("DISPLAY CHSTATUS(QM1.QM2)", "STATUS(RUNNING)")
-		contains(t, mustApply(t, n, fmt.Sprintf("ALTER CHANNEL(QM1.QM2) CHLTYPE(SDR) CONNAME('%s')", partner.ConnName()), false), "START CHANNEL")
+		contains(t, mustApply(t, n, fmt.Sprintf("ALTER CHANNEL(QM1.QM2) CHLTYPE(SDR) CONNAME('%s')", partner.ConnName()), false),
+			"START CHANNEL")
 		n.WaitFor("DISPLAY CHSTATUS(QM1.QM2)", "STATUS(RUNNING)")
 		if r := mustUndo(t, n, restart); len(r.NotInEffect) != notInEffect {
 			t.Errorf("with %q:\n%s", restart, r.Text())

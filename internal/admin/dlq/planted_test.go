@@ -24,7 +24,8 @@ func TestRetryNeedsThePuttersAuthority(t *testing.T) {
 	queue.ObjectName, alias.ObjectName = "DLQ", "TO.A"
 	topic.Version, topic.ObjectType, topic.ObjectString = 4, mqi.MQOT_TOPIC, "letters"
 	put := func(od mqi.OD, destination string) {
-		md, header := xmitq.Bury(new(mqi.DefaultMD()), xmitq.DeadLetter{Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED, DestQName: destination}, 1208)
+		md, header := xmitq.Bury(new(mqi.DefaultMD()), xmitq.DeadLetter{Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED,
+			DestQName: destination}, 1208)
 		wantRC(t, clerk.Put1(bg, &od, &md, new(mqi.DefaultPMO()), header), 0)
 	}
 

@@ -24,5 +24,8 @@ func (r *deadRule) selectsRefused() bool {
 // followsMessage reports whether the message chooses where the rule puts it.
 func (r *deadRule) followsMessage() bool {
 	return r.action == deadRetry || r.action == deadForward &&
-		slices.ContainsFunc([]string{"&DESTQ", "&DESTQM", "&REPLYQ", "&REPLYQM"}, func(word string) bool { return word == r.fwdQ || word == r.fwdQM })
+		slices.ContainsFunc([]string{"&DESTQ", "&DESTQM", "&REPLYQ", "&REPLYQM"}, func(word string) bool {
+			return word == r.fwdQ ||
+				word == r.fwdQM
+		})
 }

@@ -59,8 +59,9 @@ func newHTTPS(s Server, silence time.Duration) *Client {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	return &Client{link: &link{Server: s}, http: http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: addressing{qmgr: s.QMgr, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
-			IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: piecewise.Connections,
+		Transport: addressing{qmgr: s.QMgr, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS,
+			TLSHandshakeTimeout: connectTimeout,
+			IdleConnTimeout:     idleTimeout, MaxIdleConnsPerHost: piecewise.Connections,
 			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := dialer.DialContext(ctx, network, address)
 				if err != nil {

@@ -32,7 +32,8 @@ DEFINE FWIRE(F) FROM(M) TO(OUT)
 const copyMessage = "SET OutputRoot = InputRoot;"
 
 func run(t *testing.T, script, body string, edits ...func(*Spec)) (result *Result) {
-	spec := Spec{QMgr: "QM1", Scripts: []diff.Script{{Name: "f.mqsc", Text: []byte(script)}}, Now: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
+	spec := Spec{QMgr: "QM1", Scripts: []diff.Script{{Name: "f.mqsc", Text: []byte(script)}}, Now: time.Date(2000, 1, 1, 0, 0, 0, 0,
+		time.UTC),
 		Inputs: []Input{{Queue: "IN", Body: []byte(body)}}}
 	for _, edit := range edits {
 		edit(&spec)
@@ -85,7 +86,8 @@ func TestPathWarnings(t *testing.T) {
 func TestFieldsThatAreLeftOutGetAWarning(t *testing.T) {
 	const json, xml = "SET OutputRoot.JSON.Data.a = 1;", "SET OutputRoot.XMLNSC.r.a = 1;"
 	for _, c := range []struct{ before, line, want string }{
-		{json, "SET OutputRoot.JSON.risk = 1;", "E:3:1: OutputRoot.JSON.risk is left out of the message; did you mean OutputRoot.JSON.Data.risk?"},
+		{json, "SET OutputRoot.JSON.risk = 1;",
+			"E:3:1: OutputRoot.JSON.risk is left out of the message; did you mean OutputRoot.JSON.Data.risk?"},
 		{json, "DECLARE r REFERENCE TO OutputRoot.JSON; SET r.data.b = 1;", "did you mean OutputRoot.JSON.Data?"},
 		{json, "CREATE LASTCHILD OF OutputRoot.JSON NAME 'b'; PROPAGATE; RETURN FALSE;", "E:3:1: OutputRoot.JSON.b is left out"},
 		{json, "SET OutputRoot.JSON.Data[2].b = 1;", "only the first Data"},
@@ -117,7 +119,8 @@ func TestSteps(t *testing.T) {
 		"0s F IN -> OUT\n", "+ JSON.Data.a = 1\n  + JSON.Data.b (array)\n  + JSON.Data.b.Item[1] = TRUE\n  + JSON.Data.c = NULL\n",
 		"0s F M -> OUT\n  - JSON.Data.b\n  ~ JSON.Data.a = 2\n  E:4  ? InputRoot.JSON.Data.none finds nothing\n  + Environment.\"x y\" = 'z'\n",
 		"0s F OUT -> OUT (not wired)\n  + LocalEnvironment.WrittenDestination")
-	wantInOrder(t, run(t, script, body, func(s *Spec) { s.Steps = ESQLSteps }), "E:3  ~ JSON.Data.a = 2\n", "E:4  - JSON.Data.b\n", "E:5  + Env")
+	wantInOrder(t, run(t, script, body, func(s *Spec) { s.Steps = ESQLSteps }), "E:3  ~ JSON.Data.a = 2\n", "E:4  - JSON.Data.b\n",
+		"E:5  + Env")
 
 	unparsed := run(t, moduleFlow("JSON", copyMessage), "{ bad", func(s *Spec) { s.Steps = ESQLSteps })
 	wantInOrder(t, unparsed, "cannot be parsed", "0s OUT", "\n  { bad\n") // looking has not parsed the flow's own body
@@ -140,7 +143,8 @@ func TestBackEndsAnswerInTurn(t *testing.T) {
 		s.Inputs = []Input{{Queue: "IN"}, {Queue: "IN", At: time.Second}, {Queue: "IN", At: time.Minute}, {Queue: "IN", At: 24 * time.Hour}}
 		s.BackEnds = []BackEnd{{Queue: "OUT", After: 5 * time.Second}, {Queue: "OUT", Silent: true}, {Queue: "OUT"}}
 	})
-	wantInOrder(t, r, "\n5s RUN.REPLY correlid=<id1> (reply of OUT)", "\n1m0s RUN.REPLY correlid=<id2>", "\n24h0m0s RUN.REPLY correlid=<id3>")
+	wantInOrder(t, r, "\n5s RUN.REPLY correlid=<id1> (reply of OUT)", "\n1m0s RUN.REPLY correlid=<id2>",
+		"\n24h0m0s RUN.REPLY correlid=<id3>")
 }
 
 func TestOnlyCommittedWorkIsShown(t *testing.T) {

@@ -95,7 +95,8 @@ func (h *ruleHost) Sleep(d time.Duration) error {
 	return nil
 }
 
-var ruleShorthand = strings.NewReplacer("In.", "InputBody.", "Out.", "OutputRoot.XMLNSC.", "Json.", "OutputRoot.JSON.Data.", "Env.", "Environment.")
+var ruleShorthand = strings.NewReplacer("In.", "InputBody.", "Out.", "OutputRoot.XMLNSC.", "Json.", "OutputRoot.JSON.Data.", "Env.",
+	"Environment.")
 
 // result runs the rule's code. It returns the events, the outcome unless that is TRUE, Environment.r and the output body.
 func (r rule) result() (string, error) {
@@ -104,7 +105,8 @@ func (r rule) result() (string, error) {
 	if isExpression {
 		code = "SET Env.r VALUE = " + code + ";"
 	}
-	source := fmt.Sprintf("%s CREATE %s MODULE M CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN %s END; END MODULE;", r.definitions, r.module, code)
+	source := fmt.Sprintf("%s CREATE %s MODULE M CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN %s END; END MODULE;", r.definitions,
+		r.module, code)
 	program, err := esql.Compile("", []byte(ruleShorthand.Replace(source)), esql.Options{})
 	if err != nil {
 		return "", err

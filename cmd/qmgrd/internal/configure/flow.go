@@ -39,7 +39,8 @@ func flowCheckCommand(e *cli.Env) *cobra.Command {
 				return err
 			}
 			err = reportProblems(e.Stdout, problems)
-			fmt.Fprintf(e.Stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", count, problems.Errors(), len(problems)-problems.Errors())
+			fmt.Fprintf(e.Stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", count, problems.Errors(),
+				len(problems)-problems.Errors())
 			return err
 		},
 	}

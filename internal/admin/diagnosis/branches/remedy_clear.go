@@ -12,7 +12,8 @@ import (
 
 // clearCommand returns the command that clears a selection, and whether MQSC reads exactly that selection from it.
 func clearCommand(s *pubsub.Selection) (command string, exact bool) {
-	clear := statement.Statement{Verb: "CLEAR", Kind: "TOPICSTR", Name: s.Pattern, Items: []attr.Item{statement.Option("CLRTYPE", "RETAINED")}}
+	clear := statement.Statement{Verb: "CLEAR", Kind: "TOPICSTR", Name: s.Pattern, Items: []attr.Item{statement.Option("CLRTYPE",
+		"RETAINED")}}
 	if s.Application != "" {
 		clear.Items = append(clear.Items, attr.Item{Key: "APPLNAME", Val: s.Application})
 	}
@@ -51,7 +52,8 @@ func (p *planner) clear(row *pubsub.BranchRow) Remedy {
 		afterwards = "A neighbor can send its copies back; to remove those too, add SCOPE(GLOBAL) on the publisher's queue manager."
 	}
 	return Remedy{ID: "clear", Label: "Clear " + what, Commands: []string{command}, Discards: new(row.Retained), Selection: row.Selection,
-		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s%s", what, size(row.Bytes), p.where(row), afterwards, publishers(row), p.whenUnusedGo())}
+		Effect: fmt.Sprintf("Removes %s (%s) from %s. %s %s%s", what, size(row.Bytes), p.where(row), afterwards, publishers(row),
+			p.whenUnusedGo())}
 }
 
 // publishers names the applications of a row whose selection has none, if there are several.

@@ -60,7 +60,8 @@ type View struct {
 
 // Of counts a branch. The caller has checked the user's authority.
 func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
-	q := pubsub.SurveyQuery{BranchID: r.BranchID, Measure: measures[cmp.Or(r.Sort, "size")], Limit: r.Limit, Unfolded: r.Unfolded, Select: true}
+	q := pubsub.SurveyQuery{BranchID: r.BranchID, Measure: measures[cmp.Or(r.Sort, "size")], Limit: r.Limit, Unfolded: r.Unfolded,
+		Select: true}
 	if q.Measure == nil {
 		return nil, fmt.Errorf("cannot sort by %.40q: use %s", r.Sort, Orders)
 	}

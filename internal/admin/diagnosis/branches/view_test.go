@@ -126,7 +126,8 @@ func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
 		}
 		time.Sleep(10 * time.Hour)
 		r.want(r.view("orders").Text(0), "orders/+/state (300) 600 0 300 59 KiB 0 0 retained batch\n",
-			"300 retained publications, 1 durable subscription, 0 unused", "Removes 300 retained publications (59 KiB) from 'orders/+/state' of batch on QM1")
+			"300 retained publications, 1 durable subscription, 0 unused",
+			"Removes 300 retained publications (59 KiB) from 'orders/+/state' of batch on QM1")
 		r.want(r.view("").Text(0), "orders/+/state 601 0 300 59 KiB 1 0 retained batch\n")
 		r.want(r.findings(), "batch has added 600 topics to orders/+/state, the last 10h0m0s ago; the branch is kept mainly by retained")
 		r.applyRemedy("orders")
@@ -178,7 +179,8 @@ func TestABranchOfAFewRowsOffersItsFirstAndSaysHowToSelectAll(t *testing.T) {
 		r.want(r.view("ship").Text(0), "Remedy: CLEAR TOPICSTR('ship/0/status')", "This leaves 2 retained", "--match 'ship/+/status'")
 		r.want(r.view("ship/1/status").Text(0), "Remedy: CLEAR TOPICSTR('ship/1/status') CLRTYPE(RETAINED)\n")
 		r.publish("port", "ship/3/status", 1)
-		r.want(r.match(branches.Request{Match: "ship/+/status"}).Text(0), "Removes 4 retained", "from tracker, port:", "Matches 'ship/3/status'")
+		r.want(r.match(branches.Request{Match: "ship/+/status"}).Text(0), "Removes 4 retained", "from tracker, port:",
+			"Matches 'ship/3/status'")
 	})
 }
 

@@ -18,7 +18,8 @@ func TestACaseReadsTheSameHoweverItWasSaved(t *testing.T) {
 	want := &Case{Args: []string{"../a.mqsc", "--put=IN=order", "--for=1m"}, Sections: []Section{{"order", []byte("<a>\n é\n</a>")}},
 		Want: "0s IN\n\n  x\n"}
 	for name, text := range map[string]string{"clean": clean, "CRLF": windows, "mark": "\uFEFF" + windows, "UTF-16": string(wide),
-		"no last line end": strings.TrimSpace(clean), "blank lines": clean + "\n \n", "padded": strings.ReplaceAll(clean, " --\n", " -- \n")} {
+		"no last line end": strings.TrimSpace(clean), "blank lines": clean + "\n \n", "padded": strings.ReplaceAll(clean, " --\n",
+			" -- \n")} {
 		if got, err := Parse([]byte(text)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
@@ -26,7 +27,8 @@ func TestACaseReadsTheSameHoweverItWasSaved(t *testing.T) {
 }
 
 func TestBadCasesAreRefused(t *testing.T) {
-	for text, want := range map[string]string{"-- a --\n-- a (base64) --\n": "two sections", "-- a (base64) --\n*": "section a", "x\n\xE9": "line 2"} {
+	for text, want := range map[string]string{"-- a --\n-- a (base64) --\n": "two sections", "-- a (base64) --\n*": "section a",
+		"x\n\xE9": "line 2"} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
 		}
@@ -46,7 +48,8 @@ func TestUpdateChangesOnlyWant(t *testing.T) {
 
 // FuzzCase takes its input for a case, and for a body that must survive in one.
 func FuzzCase(f *testing.F) {
-	for _, seed := range []string{clean, "", "\n", "a\n\n", "-- want --", "a\n-- b -- \nc", "a\r\nb", "\x00\xFF", "\uFEFFa", "-- a (base64) --\nYQ==",
+	for _, seed := range []string{clean, "", "\n", "a\n\n", "-- want --", "a\n-- b -- \nc", "a\r\nb", "\x00\xFF", "\uFEFFa",
+		"-- a (base64) --\nYQ==",
 		"-- a --", "-- --"} {
 		f.Add([]byte(seed))
 	}
