@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
@@ -37,15 +38,8 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	if request.Mode == apply.Run {
 		send = postJSON[*apply.Report]
 	}
-	if request.Mode == apply.Run && request.Restart != apply.RestartUnnoticed { // an older release would ignore it, so ask first
-		check := request
-		check.Mode = apply.Check
-		if _, err := c.Apply(ctx, check); err != nil {
-			return nil, err
-		}
-	}
 	report, err := send(ctx, c, ApplyPath, request)
-	if err == nil && request.Restart != apply.RestartUnnoticed && report.NotInEffect == nil {
+	if err != nil && strings.Contains(err.Error(), `unknown field "restart"`) {
 		return nil, errNoRestart
 	}
 	return report, orOlderRelease(err, unknownPath)
