@@ -189,8 +189,8 @@ func TestRollingUpgradeOfAGroup(t *testing.T) {
 			waitJoined(t, members...)
 		})
 		upgraded.WaitFor("DISPLAY GROUP", "DIRECT(ON)")
-		if step == 0 { // the others still have the mode persistent
-			members[1].WaitFor("DISPLAY GROUP", "DIRECT(PERSISTENT)")
+		if step == 0 { // the others still run the previous release
+			members[1].WaitFor("DISPLAY GROUP", "DIRECT(ON)")
 			sendNonpersistentDirectly(t, upgraded, members[1])
 		}
 	}
