@@ -12,11 +12,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/variables"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
@@ -42,7 +42,7 @@ const (
 // Selects reports whether an argument names a context. No queue manager's name has an @.
 func Selects(arg string) bool { return strings.HasPrefix(arg, "@") }
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,47}$`)
+var validName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,47}$`)
 
 func directory() (string, error) {
 	base := os.Getenv("XDG_CONFIG_HOME")
@@ -62,7 +62,7 @@ func fileOf(name string) (string, error) {
 		return "", errors.New("only runmqsc and qmgrd status, diff, apply, log and history take several contexts")
 	}
 	name = strings.TrimPrefix(name, "@")
-	if !validName.MatchString(name) {
+	if !validName().MatchString(name) {
 		return "", fmt.Errorf("context name %.60q: use up to 48 letters, digits, dots, hyphens and underscores, "+
 			"beginning with a letter or digit", name)
 	}
@@ -81,7 +81,7 @@ func Names() (names []string, err error) {
 		return nil, nil
 	}
 	for _, entry := range entries {
-		if name, ok := strings.CutSuffix(entry.Name(), extension); ok && validName.MatchString(name) {
+		if name, ok := strings.CutSuffix(entry.Name(), extension); ok && validName().MatchString(name) {
 			names = append(names, name)
 		}
 	}

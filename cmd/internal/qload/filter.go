@@ -6,20 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 var (
-	rangeSyntax = regexp.MustCompile(`^([1-9]\d{0,8})?(?:(\.\.|#)([1-9]\d{0,8})?)?$`)
-	ageSyntax   = regexp.MustCompile(`^(?:(?:(\d{1,4}):)?(\d{1,5}):)?(\d{1,7})$`)
-	idSyntax    = regexp.MustCompile(`^(x?)([mcg])(.+)$`)
+	rangeSyntax = lazy.Regexp(`^([1-9]\d{0,8})?(?:(\.\.|#)([1-9]\d{0,8})?)?$`)
+	ageSyntax   = lazy.Regexp(`^(?:(?:(\d{1,4}):)?(\d{1,5}):)?(\d{1,7})$`)
+	idSyntax    = lazy.Regexp(`^(x?)([mcg])(.+)$`)
 )
 
 // Filter selects the messages that meet all its conditions. The zero value selects every message.
@@ -61,7 +61,7 @@ func atoi(digits string) int {
 }
 
 func (f *Filter) setRange(value string) error {
-	match := rangeSyntax.FindStringSubmatch(value)
+	match := rangeSyntax().FindStringSubmatch(value)
 	if match == nil || match[1]+match[3] == "" || strings.HasSuffix(value, "#") {
 		return errors.New("expected N, N.., N..M, N#COUNT or #COUNT, counting from 1")
 	}
@@ -91,7 +91,7 @@ func (f *Filter) RangeAfter(position int64) string {
 
 func (f *Filter) addID(value string) (err error) {
 	var id mq.ID
-	match := idSyntax.FindStringSubmatch(value)
+	match := idSyntax().FindStringSubmatch(value)
 	switch {
 	case match == nil, match[1] == "" && len(match[3]) > len(id):
 		return errors.New("expected m, c or g and up to 24 characters, or xm, xc or xg and hexadecimal digits")
@@ -108,7 +108,7 @@ func (f *Filter) addID(value string) (err error) {
 func (f *Filter) addAge(value string, now time.Time) error {
 	limits := []time.Duration{math.MinInt64, math.MaxInt64}
 	for i, part := range strings.SplitN(value, ",", 2) {
-		if match := ageSyntax.FindStringSubmatch(part); match != nil {
+		if match := ageSyntax().FindStringSubmatch(part); match != nil {
 			limits[i] = time.Duration((atoi(match[1])*24+atoi(match[2]))*60+atoi(match[3])) * time.Minute
 		} else if part != "" || len(value) < 2 {
 			return errors.New("expected OLDER[,YOUNGER], each as [[DAYS:]HOURS:]MINUTES")

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -69,7 +69,7 @@ func hasClientID(m *qmgr.Manager, t discard.Tally) bool {
 }
 
 // dynamicSuffix matches what replaces the asterisk in the name of a dynamic queue.
-var dynamicSuffix = regexp.MustCompile(`[0-9A-F]{15,16}$`)
+var dynamicSuffix = lazy.Regexp(`[0-9A-F]{15,16}$`)
 
 // byCause joins the tallies of AMQP and MQTT logins that differ only in their application, because a client may have a new id for
 // each connection. It also joins those that differ only in the generated part of a dynamic queue's name.
@@ -81,7 +81,7 @@ func byCause(m *qmgr.Manager, all []discard.Tally) (joined []discard.Tally) {
 		if hasClientID(m, t) {
 			cause.Application = ""
 		}
-		if generated := dynamicSuffix.FindString(t.Object); generated != "" {
+		if generated := dynamicSuffix().FindString(t.Object); generated != "" {
 			cause.Object, cause.Detail = strings.TrimSuffix(t.Object, generated), strings.ReplaceAll(t.Detail, generated, "")
 		}
 		i, known := index[cause]

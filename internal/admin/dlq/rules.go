@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -65,7 +66,7 @@ var applTypeSynonyms = map[string]int{"MQAT_UNIX": mqi.MQAT_UNIX, "MQAT_DEFAULT"
 var textPatterns = map[string]int{"APPLIDAT": 32, "APPLNAME": 28, "DESTQ": maxName, "DESTQM": maxName, "FORMAT": 8,
 	"REPLYQ": maxName, "REPLYQM": maxName, "USERID": 12}
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9._/%]{0,48}$`)
+var validName = lazy.Regexp(`^[A-Za-z0-9._/%]{0,48}$`)
 
 const (
 	maxRuleLine = 8 << 10
@@ -336,7 +337,7 @@ func setTarget(to *string, w ruleWord, symbols ...string) error {
 	*to = strings.TrimSpace(w.val)
 	if symbol := strings.ToUpper(*to); slices.Contains(symbols, symbol) {
 		*to = symbol
-	} else if !validName.MatchString(*to) {
+	} else if !validName().MatchString(*to) {
 		return fmt.Errorf("%s(%s): use a valid name, %s", w.key, w.val, strings.Join(symbols, " or "))
 	}
 	return nil
@@ -350,7 +351,7 @@ func patternValue(w ruleWord) (string, error) {
 		switch {
 		case utf8.RuneCountInString(fixed) > length:
 			return "", fmt.Errorf("%s(%s) can never match: the field has %d characters", w.key, w.val, length)
-		case length == maxName && !validName.MatchString(fixed):
+		case length == maxName && !validName().MatchString(fixed):
 			return "", fmt.Errorf("%s(%s) can never match: names consist of A-Z a-z 0-9 . _ / %%", w.key, w.val)
 		}
 		return w.val, nil

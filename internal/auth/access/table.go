@@ -1,10 +1,10 @@
 package access
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // Scope says what a Rule's authority is needed over.
@@ -133,7 +133,7 @@ func index(rows []Row) map[string]Rule {
 
 var (
 	commandRules, routeRules = index(Commands), index(Routes)
-	restVersion              = regexp.MustCompile(`/ibmmq/rest/v\d`)
+	restVersion              = lazy.Regexp(`/ibmmq/rest/v\d`)
 )
 
 // CommandRule returns the rule of a command. One without a row is for administrators.
@@ -147,6 +147,6 @@ func RouteRule(pattern string) (rule Rule, listed bool) {
 	if pattern == "/" { // only says that a path does not exist
 		return Rule{Scope: LoggedIn}, true
 	}
-	rule, listed = routeRules[restVersion.ReplaceAllString(pattern, rest)]
+	rule, listed = routeRules[restVersion().ReplaceAllString(pattern, rest)]
 	return rule, listed
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // Config is an AUTHINFO object of type IDPWLDAP.
@@ -27,8 +27,8 @@ type Config struct {
 }
 
 var (
-	attributeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._;-]*$`)
-	serverAddress = regexp.MustCompile(`^\[?([\w.:-]+)\]?\s*(?:\(\s*(\d+)\s*\))?$`)
+	attributeName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._;-]*$`)
+	serverAddress = lazy.Regexp(`^\[?([\w.:-]+)\]?\s*(?:\(\s*(\d+)\s*\))?$`)
 )
 
 // ParseConfig reads and checks the attributes of an AUTHINFO object.
@@ -40,7 +40,7 @@ func ParseConfig(attribute func(keyword string) string) (*Config, error) {
 		groupBase: get("BASEDNG"), groupClass: cmp.Or(get("CLASSGRP"), "groupOfNames"),
 		groupField: get("GRPFIELD"), memberField: get("FINDGRP")}
 	for _, keyword := range []string{"SHORTUSR", "USRFIELD", "GRPFIELD", "FINDGRP"} {
-		if v := get(keyword); v != "" && !attributeName.MatchString(v) {
+		if v := get(keyword); v != "" && !attributeName().MatchString(v) {
 			return nil, fmt.Errorf("%s(%s) is not the name of an LDAP attribute", keyword, v)
 		}
 	}
@@ -69,7 +69,7 @@ func (c *Config) parseServers(conname string) error {
 		defaultPort = "389"
 	}
 	for item := range strings.SplitSeq(conname, ",") {
-		m := serverAddress.FindStringSubmatch(strings.TrimSpace(item))
+		m := serverAddress().FindStringSubmatch(strings.TrimSpace(item))
 		if m == nil || strings.Contains(m[1], ":") && net.ParseIP(m[1]) == nil {
 			return fmt.Errorf("CONNAME(%s) is not a list of host(port)", conname)
 		}

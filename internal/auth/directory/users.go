@@ -44,7 +44,7 @@ func within(base, name string) bool {
 
 // loginFilter matches a plain name or attribute=value.
 func (c *Config) loginFilter(login string) string {
-	if attribute, value, ok := strings.Cut(login, "="); ok && attributeName.MatchString(attribute) {
+	if attribute, value, ok := strings.Cut(login, "="); ok && attributeName().MatchString(attribute) {
 		return equals(attribute, value)
 	}
 	return equals(c.userField, login)

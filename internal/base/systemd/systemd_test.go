@@ -81,7 +81,7 @@ func TestInstanceName(t *testing.T) {
 	for qm, want := range map[string]string{"QM_1.A": "systemctl start qmgrd@QM_1.A", "QM/2": "systemctl start qmgrd@QM-2",
 		".A%": `systemctl start 'qmgrd@\x2eA\x25'`} {
 		u := Unit{Name: InstanceName(qm)}
-		if got := u.Command("systemctl start"); got != want || !unitName.MatchString(u.Name) {
+		if got := u.Command("systemctl start"); got != want || !unitName().MatchString(u.Name) {
 			t.Errorf("%s: %s", qm, got)
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
@@ -33,7 +33,7 @@ var (
 	bootedDir  = "/run/systemd/system"
 )
 
-var unitName = regexp.MustCompile(`^[\w:.@\\][\w:.@\\-]{0,246}\.service$`)
+var unitName = lazy.Regexp(`^[\w:.@\\][\w:.@\\-]{0,246}\.service$`)
 
 // Unit is a service that runs a queue manager.
 type Unit struct {
@@ -63,7 +63,7 @@ func recorded(dir string) string {
 	}
 	defer f.Close()
 	text, _ := io.ReadAll(io.LimitReader(f, 512))
-	if name := strings.TrimSpace(string(text)); unitName.MatchString(name) {
+	if name := strings.TrimSpace(string(text)); unitName().MatchString(name) {
 		return name
 	}
 	return ""

@@ -1,13 +1,13 @@
 package textwrap
 
 import (
-	"regexp"
 	"strings"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // entry matches the start of a line such as "  --wait seconds   how long", up to its description.
-var entry = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^ +\S.*?  +`) })
+var entry = lazy.Regexp(`^ +\S.*?  +`)
 
 // Help fits the help of a command to a terminal. It fills paragraphs, and wraps the description of a flag or command in its column.
 // Examples stay whole, so that they can be copied. If columns is 0, it changes nothing.

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/ha/replica"
 )
 
@@ -81,13 +81,13 @@ var Keys = map[string]func(c *Config, value string) error{
 }
 
 var (
-	namePattern = regexp.MustCompile(`^[A-Za-z0-9._/%-]{1,48}$`)
-	hostPattern = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+	namePattern = lazy.Regexp(`^[A-Za-z0-9._/%-]{1,48}$`)
+	hostPattern = lazy.Regexp(`^[A-Za-z0-9._-]+$`)
 )
 
 // ValidName checks the name of an instance.
 func ValidName(name string) error {
-	if !namePattern.MatchString(name) {
+	if !namePattern().MatchString(name) {
 		return fmt.Errorf("%q: an instance name has 1 to 48 of the characters A-Z a-z 0-9 . _ / %% -", name)
 	}
 	return nil
@@ -135,7 +135,7 @@ func splitAddress(text string) (host, port string, err error) {
 		host, port, hasPort = h, p, true
 	}
 	host = strings.Trim(strings.TrimSpace(host), "[]")
-	if host != "" && net.ParseIP(host) == nil && !hostPattern.MatchString(host) {
+	if host != "" && net.ParseIP(host) == nil && !hostPattern().MatchString(host) {
 		return "", "", fmt.Errorf("%q: use one host(port)", text)
 	}
 	if !hasPort {

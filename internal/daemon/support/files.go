@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
@@ -96,16 +96,16 @@ func readEnd(name string, limit int64) (text []byte, cut bool, err error) {
 	return text, cut, err
 }
 
-var iniWord = regexp.MustCompile(`^\w{1,40}$`)
+var iniWord = lazy.Regexp(`^\w{1,40}$`)
 
 // writeINI gives the values of the keys that qmgrd reads. None of them holds a secret, except in a URL.
 func writeINI(w io.Writer, text []byte) error {
 	var out bytes.Buffer
 	for _, line := range textfile.ScanINI(textfile.DecodeLegacy(text), config.Comment) {
 		switch {
-		case line.Kind == textfile.INIStanza && iniWord.MatchString(line.Stanza):
+		case line.Kind == textfile.INIStanza && iniWord().MatchString(line.Stanza):
 			fmt.Fprintf(&out, "%s:\n", line.Stanza)
-		case line.Kind != textfile.INISetting || !iniWord.MatchString(line.Key) || strings.Trim(line.Value, "=") == "": // it may be base64
+		case line.Kind != textfile.INISetting || !iniWord().MatchString(line.Key) || strings.Trim(line.Value, "=") == "": // it may be base64
 			fmt.Fprintf(&out, "   # line %d: %s\n", line.Number, withheld)
 		case !config.IsKey(line.Stanza, line.Key), strings.EqualFold(line.Key, "Endpoint") && !strings.Contains(line.Value, "://"):
 			fmt.Fprintf(&out, "   %s=%s\n", line.Key, withheld)

@@ -1,9 +1,10 @@
 package support
 
 import (
-	"regexp"
 	"strings"
 	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // withheld replaces text that could hold a secret or message data.
@@ -16,26 +17,26 @@ type filter struct {
 
 var (
 	// quoted also matches a quotation that was cut off. An apostrophe within a word opens none.
-	quoted  = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.?)*(?:"|$)|\B'(?:[^']|'')*(?:'|$)`)
-	urlUser = regexp.MustCompile(`(?s)://.*@\S*`)
-	urlPath = regexp.MustCompile(`(://[^\s/?#]*)[/?#]\S+`)
-	token   = regexp.MustCompile(`eyJ[\w.-]+`)
+	quoted  = lazy.Regexp(`(?s)"(?:[^"\\]|\\.?)*(?:"|$)|\B'(?:[^']|'')*(?:'|$)`)
+	urlUser = lazy.Regexp(`(?s)://.*@\S*`)
+	urlPath = lazy.Regexp(`(://[^\s/?#]*)[/?#]\S+`)
+	token   = lazy.Regexp(`eyJ[\w.-]+`)
 	// scriptReply begins the reply to a command in a start-up script, which can repeat any part of the command.
-	scriptReply = regexp.MustCompile(`:\d+: AMQ\d+[A-Z]:|AMQ8405I:`)
-	attribute   = regexp.MustCompile(`\b([A-Za-z]+)\s*\(`)
+	scriptReply = lazy.Regexp(`:\d+: AMQ\d+[A-Z]:|AMQ8405I:`)
+	attribute   = lazy.Regexp(`\b([A-Za-z]+)\s*\(`)
 )
 
 func (f *filter) text(s string) string {
-	if at := scriptReply.FindStringIndex(s); at != nil {
+	if at := scriptReply().FindStringIndex(s); at != nil {
 		s = s[:at[1]] + " " + withheld
 	}
-	s = quoted.ReplaceAllStringFunc(s, func(q string) string {
+	s = quoted().ReplaceAllStringFunc(s, func(q string) string {
 		if _, known := f.names.Load(strings.Trim(q, `"'`)); known {
 			return q
 		}
 		return withheld
 	})
-	for _, at := range attribute.FindAllStringSubmatchIndex(s, -1) {
+	for _, at := range attribute().FindAllStringSubmatchIndex(s, -1) {
 		if unsafeKeywords()[strings.ToUpper(s[at[2]:at[3]])] {
 			s = s[:at[1]] + withheld
 			break
@@ -46,9 +47,9 @@ func (f *filter) text(s string) string {
 
 // withoutCredentials reduces a URL to its host, or to its scheme if it names a user, and removes JSON Web Tokens.
 func withoutCredentials(s string) string {
-	s = urlUser.ReplaceAllString(s, "://"+withheld)
-	s = urlPath.ReplaceAllString(s, "$1/"+withheld)
-	return token.ReplaceAllString(s, withheld)
+	s = urlUser().ReplaceAllString(s, "://"+withheld)
+	s = urlPath().ReplaceAllString(s, "$1/"+withheld)
+	return token().ReplaceAllString(s, withheld)
 }
 
 // value filters every string in decoded JSON.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
@@ -25,8 +25,8 @@ var (
 
 	// flowStartOrStop has the identifiers of a flow's entries that have no inserts.
 	flowStartOrStop = setOf("AMQ8978I AMQ8979I")
-	scriptPlace     = regexp.MustCompile(`^.*?:\d+(: | will run again)`)
-	messageID       = regexp.MustCompile(`\bAMQ\d{4}[IWEST]\b`)
+	scriptPlace     = lazy.Regexp(`^.*?:\d+(: | will run again)`)
+	messageID       = lazy.Regexp(`\bAMQ\d{4}[IWEST]\b`)
 )
 
 // auditID marks the entries that repeat a user's command or URL.
@@ -39,11 +39,11 @@ func (f *filter) safeEntry(e entry) entry {
 	stack, panicked := e["stack"].(string)
 	_, inScript := e["line"]
 	fields := safeFields
-	switch place := scriptPlace.FindString(message); {
+	switch place := scriptPlace().FindString(message); {
 	case e["flow"] != nil && !flowStartOrStop[id], e["node"] != nil, panicked, e["level"] == "debug", e["level"] == "trace":
 		fields, message = flowFields, withheld
 	case inScript || id == "AMQ5776E" || strings.HasSuffix(place, "again"): // the reply to a start-up command can repeat any of it
-		message = place + withheld + " " + strings.Join(messageID.FindAllString(message, 3), " ")
+		message = place + withheld + " " + strings.Join(messageID().FindAllString(message, 3), " ")
 	case id == auditID && strings.ContainsAny(message, "(?"):
 		message = message[:strings.IndexAny(message, "(?")] + " " + withheld
 	}
@@ -55,7 +55,7 @@ func (f *filter) safeEntry(e entry) entry {
 	}
 	safe["message"] = f.text(message)
 	if panicked {
-		safe["stack"] = stackPlace.FindAllString(stack, -1)
+		safe["stack"] = stackPlace().FindAllString(stack, -1)
 	}
 	return safe
 }
@@ -91,12 +91,12 @@ func (f *filter) writeLog(w io.Writer, text []byte) error {
 }
 
 // errorLogEntry matches an entry as obs.ErrorLog writes it. That replaces the line breaks in the inserts and the text.
-var errorLogEntry = regexp.MustCompile(`^\n*[\d/]+ [\d:]+ [AP]M - Process\((\d+)\).*\n +Host\(.*\n +Time\((.*)\)\n` +
+var errorLogEntry = lazy.Regexp(`^\n*[\d/]+ [\d:]+ [AP]M - Process\((\d+)\).*\n +Host\(.*\n +Time\((.*)\)\n` +
 	`(?: +CommentInsert1\((.*)\)\n)?\n(AMQ\d+[A-Z]): (.*)\n`)
 
 func (f *filter) writeErrorLog(w io.Writer, text []byte) error {
 	return writeEach(w, text, "\n"+strings.Repeat("-", 79)+"\n", func(record []byte) (any, bool) {
-		m := errorLogEntry.FindStringSubmatch(string(record))
+		m := errorLogEntry().FindStringSubmatch(string(record))
 		if m == nil {
 			return nil, false
 		}

@@ -5,31 +5,32 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"regexp"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 var (
 	// stackHeading matches the part of a line that the Go runtime composes without a value from the program.
-	stackHeading = regexp.MustCompile(`^(goroutine \d+ [\w =]*\[[\w ,.()]+|fatal error: [\w :]+$|SIG[A-Z]+: [a-z ]+$|` +
+	stackHeading = lazy.Regexp(`^(goroutine \d+ [\w =]*\[[\w ,.()]+|fatal error: [\w :]+$|SIG[A-Z]+: [a-z ]+$|` +
 		`panic: (runtime error: [a-z ]+)?)`)
-	stackPlace = regexp.MustCompile(`[\w./@+-]+\.(go|s):\d+`)
+	stackPlace = lazy.Regexp(`[\w./@+-]+\.(go|s):\d+`)
 
-	countedHeading = regexp.MustCompile(`^(\d+) @`)
-	countedFrame   = regexp.MustCompile(`^#\t0x[0-9a-f]+\t(.+)\+0x[0-9a-f]+\t+(.+:\d+)$`)
+	countedHeading = lazy.Regexp(`^(\d+) @`)
+	countedFrame   = lazy.Regexp(`^#\t0x[0-9a-f]+\t(.+)\+0x[0-9a-f]+\t+(.+:\d+)$`)
 )
 
 // writeStacks writes the stack traces among lines. It omits the arguments of calls, which can hold a few bytes of any data.
 func writeStacks(w io.Writer, lines [][]byte) error {
 	out := bufio.NewWriter(w)
 	for i, line := range lines {
-		if heading := stackHeading.Find(line); heading != nil {
+		if heading := stackHeading().Find(line); heading != nil {
 			_, _ = out.WriteString("\n" + string(heading) + headingEnd(heading) + "\n") // Flush reports the error
 			continue
 		}
 		if i == 0 || !bytes.HasPrefix(line, []byte("\t")) {
 			continue
 		}
-		place := stackPlace.Find(line)
+		place := stackPlace().Find(line)
 		if place == nil {
 			continue
 		}
@@ -46,9 +47,9 @@ func writeStacks(w io.Writer, lines [][]byte) error {
 func writeCountedStacks(w io.Writer, lines [][]byte) error {
 	out := bufio.NewWriter(w) // Flush reports its errors
 	for _, line := range lines {
-		if heading := countedHeading.FindSubmatch(line); heading != nil {
+		if heading := countedHeading().FindSubmatch(line); heading != nil {
 			fmt.Fprintf(out, "\ngoroutines with this stack: %s\n", heading[1])
-		} else if frame := countedFrame.FindSubmatch(line); frame != nil {
+		} else if frame := countedFrame().FindSubmatch(line); frame != nil {
 			fmt.Fprintf(out, "%s\n\t%s\n", frame[1], frame[2])
 		}
 	}

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"mime"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql/domain"
 	"github.com/qmgrd/qmgrd/internal/flowdef/message"
@@ -21,14 +21,14 @@ import (
 const maxHeaderBytes = 32 << 10
 
 var (
-	headerName = regexp.MustCompile(`^[A-Za-z0-9_.-]+$`)
+	headerName = lazy.Regexp(`^[A-Za-z0-9_.-]+$`)
 	// reserved begins the names of the headers that belong to the connection or to the origin.
 	reserved = strings.Fields(`connection content-length keep-alive proxy- trailer transfer-encoding upgrade set-cookie set-login
 		content-security- x-content- x-frame- x-xss- access-control- cross-origin- origin- clear-site-data strict-transport- public-key-
 		alt-svc refresh link service-worker- report-to reporting- nel permissions-policy speculation-rules www-authenticate
 		use-as-dictionary x-accel- x-sendfile x-original-http-`)
 	// activeType matches the media types that a browser would run, or apply to a page.
-	activeType   = regexp.MustCompile(`(?:java|ecma|j|live|vb)script|html|svg|css|xsl|wasm|^multipart/x-`)
+	activeType   = lazy.Regexp(`(?:java|ecma|j|live|vb)script|html|svg|css|xsl|wasm|^multipart/x-`)
 	defaultTypes = map[string]string{"JSON": "application/json", "XMLNSC": "text/xml", "XMLNS": "text/xml", "XML": "text/xml"}
 )
 
@@ -68,7 +68,8 @@ func (r *Reply) readHeader(header *esql.Node) error {
 		switch size += len(n.Name) + len(value); {
 		case size > maxHeaderBytes:
 			return fmt.Errorf("the HTTP headers exceed the limit of %d bytes", maxHeaderBytes)
-		case !headerName.MatchString(n.Name) || strings.ContainsFunc(value, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }):
+		case !headerName().MatchString(n.Name) ||
+			strings.ContainsFunc(value, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }):
 			return fmt.Errorf("the HTTP header %.60q has an invalid name, or a control character in its value", n.Name)
 		case !hasAnyPrefix(n.Name, reserved...):
 			r.Header.Add(n.Name, value)
@@ -96,7 +97,7 @@ func (r *Reply) readBody(root *esql.Node, o esql.ParseOptions) error {
 	if err != nil {
 		return fmt.Errorf("the Content-Type %.60q is not valid", stated)
 	}
-	if activeType.MatchString(media) || !strings.Contains(media, "/") {
+	if activeType().MatchString(media) || !strings.Contains(media, "/") {
 		media = "text/plain"
 	}
 	if textType != "" {

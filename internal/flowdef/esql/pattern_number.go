@@ -2,8 +2,9 @@ package esql
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // FORMAT patterns of CAST between numbers and CHARACTER: #,##0.00;(#):groupsep=.:decsep=,
@@ -12,10 +13,10 @@ import (
 const affixSyntax = `((?:'[^']*'|[^'#0-9,.;*@¤])*)`
 
 var (
-	numberSyntax = regexp.MustCompile(`^` + affixSyntax + `([#0,]*)(\.[#0]*)?(?:([Ee]\+?)(0+))?` + affixSyntax +
+	numberSyntax = lazy.Regexp(`^` + affixSyntax + `([#0,]*)(\.[#0]*)?(?:([Ee]\+?)(0+))?` + affixSyntax +
 		`(;` + affixSyntax + `[#0,.]+(?:[Ee]\+?0+)?` + affixSyntax + `)?$`)
-	separatorSyntax = regexp.MustCompile(`:(groupsep|decsep)=(.[^:;#0-9 ]*)`) // a further blank begins a suffix
-	quotedSyntax    = regexp.MustCompile(`'[^']*'`)
+	separatorSyntax = lazy.Regexp(`:(groupsep|decsep)=(.[^:;#0-9 ]*)`) // a further blank begins a suffix
+	quotedSyntax    = lazy.Regexp(`'[^']*'`)
 	unquoteAffix    = strings.NewReplacer("''", "'", "'", "")
 )
 
@@ -37,11 +38,11 @@ type numberPattern struct {
 
 func parseNumberPattern(text string) (numberPattern, error) {
 	p := numberPattern{groupSeparator: ",", point: "."}
-	m := numberSyntax.FindStringSubmatch(separatorSyntax.ReplaceAllString(text, ""))
+	m := numberSyntax().FindStringSubmatch(separatorSyntax().ReplaceAllString(text, ""))
 	if m == nil || strings.Trim(m[2]+m[3], ".") == "" || len(text) > 200 {
 		return p, fail(0, "FORMAT %s is not a supported number pattern, such as '#,##0.00'", char(text))
 	}
-	for _, s := range separatorSyntax.FindAllStringSubmatch(text, -1) {
+	for _, s := range separatorSyntax().FindAllStringSubmatch(text, -1) {
 		if s[1] == "decsep" {
 			p.point = s[2]
 		} else {
@@ -56,7 +57,7 @@ func parseNumberPattern(text string) (numberPattern, error) {
 	}
 	p.exponentMark, p.exponentDigits, p.alwaysPoint = m[4], len(m[5]), m[3] == "."
 	p.setDigits(m[2], strings.TrimPrefix(m[3], "."))
-	if symbols := quotedSyntax.ReplaceAllString(prefix+" "+suffix, ""); strings.Contains(symbols, "%") {
+	if symbols := quotedSyntax().ReplaceAllString(prefix+" "+suffix, ""); strings.Contains(symbols, "%") {
 		p.shift = 2
 	} else if strings.Contains(symbols, "‰") {
 		p.shift = 3

@@ -2,8 +2,9 @@ package esql
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // Field is an element of a tree, as qmgrd flow run lists it.
@@ -75,10 +76,10 @@ func (n *Node) spelling(prefix func(uri string) string) string {
 	return "{'" + strings.ReplaceAll(n.Namespace, "'", "''") + "'}:" + quoteName(n.Name)
 }
 
-var plainName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var plainName = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 func quoteName(name string) string {
-	if plainName.MatchString(name) {
+	if plainName().MatchString(name) {
 		return name
 	}
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`

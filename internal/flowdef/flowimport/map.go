@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 )
 
@@ -35,8 +35,8 @@ type mapper struct {
 }
 
 var (
-	mapReference    = regexp.MustCompile(`^msl://\{?(?:\{mbsharedlib:[^{}]*\})?([^{}#]*)\}?#(.+)$`)
-	assemblyPath    = regexp.MustCompile(`mb:msg\(([^,]*),assembly,([^,)]*),?([^)]*)\)$`)
+	mapReference    = lazy.Regexp(`^msl://\{?(?:\{mbsharedlib:[^{}]*\})?([^{}#]*)\}?#(.+)$`)
+	assemblyPath    = lazy.Regexp(`mb:msg\(([^,]*),assembly,([^,)]*),?([^)]*)\)$`)
 	mappableHeaders = strings.Fields("Properties MQMD MQDLH MQRFH2 HTTPInputHeader HTTPReplyHeader HTTPRequestHeader HTTPResponseHeader")
 )
 
@@ -44,7 +44,7 @@ var (
 func (f *Flow) resolveMap(n *flatNode) {
 	reference := take(n.props, "mappingExpression")
 	var found []*file
-	if parts := mapReference.FindStringSubmatch(reference); parts != nil {
+	if parts := mapReference().FindStringSubmatch(reference); parts != nil {
 		path := strings.TrimPrefix(strings.ReplaceAll(cmp.Or(parts[1], "default"), ".", "/")+"/"+parts[2]+".map", "default/")
 		found = n.scope.flow.findFiles(path, f.source.project)
 	}
@@ -147,7 +147,7 @@ func (m *mapper) assembly(declaration *element, side string, s mapScope) (messag
 
 func (m *mapper) message(e *element, side string) place {
 	p := place{code: side + "Root", field: &schemaField{}}
-	parts := assemblyPath.FindStringSubmatch(e.attrs["path"])
+	parts := assemblyPath().FindStringSubmatch(e.attrs["path"])
 	if parts == nil {
 		m.refuse("%s is not a message assembly; submaps are not supported", e.attrs["path"])
 		return p

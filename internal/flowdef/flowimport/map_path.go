@@ -3,10 +3,11 @@ package flowimport
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 const maxPathSteps = 200
@@ -31,15 +32,15 @@ type mapScope struct {
 }
 
 var (
-	pathStep  = regexp.MustCompile(`^(?:spath\('([^']+)',\d+\)|(@?)(?:[\w.-]+:)?([\pL_][\pL\pN_.-]*))(\[[1-9]\d*\])?$`)
-	plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	pathStep  = lazy.Regexp(`^(?:spath\('([^']+)',\d+\)|(@?)(?:[\w.-]+:)?([\pL_][\pL\pN_.-]*))(\[[1-9]\d*\])?$`)
+	plainName = lazy.Regexp(`^[A-Za-z_]\w*$`)
 )
 
 func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func (m *mapper) stepCode(f *schemaField) string {
 	name, isAttribute := strings.CutPrefix(f.name, "@")
-	if !plainName.MatchString(name) {
+	if !plainName().MatchString(name) {
 		name = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 	}
 	if f.namespace != "" {
@@ -78,7 +79,7 @@ func (m *mapper) descend(p place, step string) (place, bool) {
 		p.field = &schemaField{name: p.field.name, namespace: p.field.namespace, scalar: cmp.Or(p.field.scalar, "CHARACTER")}
 		return p, true
 	}
-	parts := pathStep.FindStringSubmatch(step)
+	parts := pathStep().FindStringSubmatch(step)
 	if parts == nil {
 		return p, false
 	}

@@ -3,9 +3,10 @@ package flowimport
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 const maxXPathTokens = 1000
@@ -87,10 +88,10 @@ var helperFunctions = map[string]string{
 }
 
 var (
-	xpathToken       = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|[$@\pL_][\pL\pN_.:/@\[\]-]*|-?\d+|\S`)
-	placeholder      = regexp.MustCompile(`[$#]`)
-	plainPattern     = regexp.MustCompile(`^'[^\\.^$*+?()\[\]{}|]*'$`)
-	plainReplacement = regexp.MustCompile(`^'[^\\$']*'$`)
+	xpathToken       = lazy.Regexp(`'(?:[^']|'')*'|"(?:[^"]|"")*"|[$@\pL_][\pL\pN_.:/@\[\]-]*|-?\d+|\S`)
+	placeholder      = lazy.Regexp(`[$#]`)
+	plainPattern     = lazy.Regexp(`^'[^\\.^$*+?()\[\]{}|]*'$`)
+	plainReplacement = lazy.Regexp(`^'[^\\$']*'$`)
 )
 
 // xpathParser reads literals, paths and calls of string functions.
@@ -102,7 +103,7 @@ type xpathParser struct {
 }
 
 func (m *mapper) xpath(text string, s mapScope) operand {
-	p := &xpathParser{mapper: m, scope: s, tokens: xpathToken.FindAllString(text, maxXPathTokens)}
+	p := &xpathParser{mapper: m, scope: s, tokens: xpathToken().FindAllString(text, maxXPathTokens)}
 	if len(p.tokens) == maxXPathTokens {
 		p.unsupported("an expression of this length")
 	}
@@ -169,10 +170,10 @@ func (p *xpathParser) call(function string, args []operand) operand {
 		return operand{code: "StringJoin(" + args[0].field.code + ", " + args[1].text() + ")", scalar: "CHARACTER"}
 	case !known:
 		return p.unsupported(function)
-	case name == "replace" && !(plainPattern.MatchString(args[1].code) && plainReplacement.MatchString(args[2].code)):
+	case name == "replace" && !(plainPattern().MatchString(args[1].code) && plainReplacement().MatchString(args[2].code)):
 		return p.unsupported(function + " with a regular expression")
 	}
-	return operand{scalar: f.result, code: placeholder.ReplaceAllStringFunc(f.template, func(kind string) string {
+	return operand{scalar: f.result, code: placeholder().ReplaceAllStringFunc(f.template, func(kind string) string {
 		arg := args[0]
 		if args = args[1:]; kind == "$" {
 			return arg.text()

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
-	"regexp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 )
 
 const maxName = 48
 
 // notInName also excludes "/" and "%", so that an object name is a safe file name.
-var notInName = regexp.MustCompile(`[^A-Za-z0-9._]+`)
+var notInName = lazy.Regexp(`[^A-Za-z0-9._]+`)
 
 // objectName turns a label into an MQ object name. A long one is cut and ends in a checksum of the label.
 func objectName(label string) string {
-	name := cmp.Or(strings.Trim(notInName.ReplaceAllString(label, "_"), "._"), "unnamed")
+	name := cmp.Or(strings.Trim(notInName().ReplaceAllString(label, "_"), "._"), "unnamed")
 	if len(name) > maxName {
 		return fmt.Sprintf("%s_%08x", name[:maxName-9], crc32.ChecksumIEEE([]byte(label)))
 	}

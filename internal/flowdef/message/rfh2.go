@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
@@ -85,7 +86,7 @@ func folderName(text string) string {
 const xsiNamespace = esql.SchemaInstance
 
 // declaredNil matches only inside a tag, because a property's text may itself be XML.
-var declaredNil = regexp.MustCompile(`(<[^<>]*?) xmlns:\w+="` + regexp.QuoteMeta(xsiNamespace) + `"([^<>]*?) \w+:nil=`)
+var declaredNil = lazy.Regexp(`(<[^<>]*?) xmlns:\w+="` + regexp.QuoteMeta(xsiNamespace) + `"([^<>]*?) \w+:nil=`)
 
 // folderParser reads and writes one MQRFH2 folder.
 type folderParser struct{}
@@ -114,18 +115,18 @@ func (folderParser) Serialize(n *esql.Node, o esql.ParseOptions) ([]byte, error)
 	}
 	xml, _ := bodies.Domain("XMLNSC")
 	data, err := xml.Serialize(n, o)
-	return escapeValues(declaredNil.ReplaceAll(data, []byte("$1$2 xsi:nil="))), err
+	return escapeValues(declaredNil().ReplaceAll(data, []byte("$1$2 xsi:nil="))), err
 }
 
 // markupOrText matches a CDATA section, a tag, or the text up to the next of them.
-var markupOrText = regexp.MustCompile(`(?s)<!\[CDATA\[.*?]]>|<[^>]*>|[^<]+`)
+var markupOrText = lazy.Regexp(`(?s)<!\[CDATA\[.*?]]>|<[^>]*>|[^<]+`)
 
 // escapeValues applies mqi.EscapeSupplementary to the text of a folder's elements.
 func escapeValues(folder []byte) []byte {
 	if surrogates.Index(folder) < 0 {
 		return folder
 	}
-	return markupOrText.ReplaceAllFunc(folder, func(part []byte) []byte {
+	return markupOrText().ReplaceAllFunc(folder, func(part []byte) []byte {
 		if part[0] == '<' {
 			return part
 		}

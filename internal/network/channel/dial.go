@@ -8,13 +8,13 @@ import (
 	"io"
 	"math"
 	"net"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/stagger"
 )
 
@@ -26,12 +26,12 @@ type address struct {
 	low, high int
 }
 
-var addressItem = regexp.MustCompile(`^\s*([^\s(),]*)\s*(?:\(\s*(\d{1,5})\s*(?:,\s*(\d{1,5})\s*)?\))?\s*(?:,|$)`)
+var addressItem = lazy.Regexp(`^\s*([^\s(),]*)\s*(?:\(\s*(\d{1,5})\s*(?:,\s*(\d{1,5})\s*)?\))?\s*(?:,|$)`)
 
 // parseAddresses reads a comma-separated list of addresses.
 func parseAddresses(text string) (list []address, err error) {
 	for rest := text; rest != ""; {
-		m := addressItem.FindStringSubmatch(rest)
+		m := addressItem().FindStringSubmatch(rest)
 		if m == nil {
 			return nil, badAddress.because("%q is not a list of addresses", text)
 		}

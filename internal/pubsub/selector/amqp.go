@@ -2,9 +2,9 @@ package selector
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
@@ -29,16 +29,16 @@ var amqpHeaders = map[string]func(*codec.Fields) Value{
 }
 
 var (
-	wordOrLiteral = regexp.MustCompile(`'[^']*'|[\pL\pN\pM\p{Sc}\p{Pc}.]+`)
-	mqIdentifier  = regexp.MustCompile(`'ID:[0-9a-fA-F]{48}'`)
-	typedID       = regexp.MustCompile(`^ID:AMQP_(UUID|ULONG|BINARY|STRING|NO_PREFIX):`)
+	wordOrLiteral = lazy.Regexp(`'[^']*'|[\pL\pN\pM\p{Sc}\p{Pc}.]+`)
+	mqIdentifier  = lazy.Regexp(`'ID:[0-9a-fA-F]{48}'`)
+	typedID       = lazy.Regexp(`^ID:AMQP_(UUID|ULONG|BINARY|STRING|NO_PREFIX):`)
 )
 
 // ForAMQP rewrites the selector of an AMQP consumer. One that has an identifier in MQ's notation, "ID:" and 48
 // hexadecimal digits, goes on comparing MsgId and CorrelId.
 func ForAMQP(text string) string {
-	mqNotation := mqIdentifier.MatchString(text)
-	return wordOrLiteral.ReplaceAllStringFunc(text, func(word string) string {
+	mqNotation := mqIdentifier().MatchString(text)
+	return wordOrLiteral().ReplaceAllStringFunc(text, func(word string) string {
 		if amqpHeaders[word] == nil || mqNotation && strings.HasSuffix(word, "ID") {
 			return word
 		}
@@ -48,7 +48,7 @@ func ForAMQP(text string) string {
 
 // FromAMQP reverses ForAMQP.
 func FromAMQP(text string) string {
-	return wordOrLiteral.ReplaceAllStringFunc(text, func(word string) string {
+	return wordOrLiteral().ReplaceAllStringFunc(text, func(word string) string {
 		if header := strings.TrimPrefix(word, amqpPrefix); amqpHeaders[header] != nil {
 			return header
 		}
@@ -95,7 +95,7 @@ func amqpID(v codec.Value, plain string) Value {
 	switch v.Type() {
 	case codec.TypeString:
 		id := v.Text()
-		if typedID.MatchString(id) {
+		if typedID().MatchString(id) {
 			return String("ID:AMQP_STRING:" + id)
 		} else if strings.HasPrefix(id, "ID:") {
 			return String(id)

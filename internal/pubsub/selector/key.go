@@ -4,9 +4,10 @@ import (
 	"hash/maphash"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // The terms that a selector joins with AND must all be true. Some of them can be tested without evaluating the selector,
@@ -42,7 +43,7 @@ func (s *Selector) Key() Key {
 func (s *Selector) Stable() bool { return s.stable }
 
 var (
-	changingFields = regexp.MustCompile(`DeliveryCount|BackoutCount`)
+	changingFields = lazy.Regexp(`DeliveryCount|BackoutCount`)
 	keySeed        = maphash.MakeSeed()
 )
 
@@ -90,7 +91,7 @@ func (s *Selector) analyze(idents []string) {
 	t.add(s.root)
 	names := Names(strings.Join(slices.Sorted(maps.Keys(t.equal)), " "))
 	s.key, s.interval = Key{names, names.Hash(t.equal)}, t.interval
-	s.stable = !slices.ContainsFunc(idents, changingFields.MatchString)
+	s.stable = !slices.ContainsFunc(idents, changingFields().MatchString)
 }
 
 var mirrored = [...]op{opEQ: opEQ, opNE: opNE, opLT: opGT, opLE: opGE, opGT: opLT, opGE: opLE}
@@ -123,7 +124,7 @@ func (t *terms) add(n node) {
 // compare records a term if it compares a property with a constant.
 func (t *terms) compare(left node, o op, right node) {
 	property, ok := left.(*identNode)
-	if !ok || !constant(right) || changingFields.MatchString(property.name) {
+	if !ok || !constant(right) || changingFields().MatchString(property.name) {
 		return
 	}
 	v, r := right.eval(None), &t.interval

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
@@ -16,7 +17,7 @@ const originProperty = "mq_amqp.Origin"
 
 const noLocalStart = "(" + originProperty + " IS NULL OR " + originProperty + " NOT LIKE '"
 
-var noLocalSelector = regexp.MustCompile(`(?s)^` + regexp.QuoteMeta(noLocalStart) + `\w+%'\)(?: AND \((.*)\))?$`)
+var noLocalSelector = lazy.Regexp(`(?s)^` + regexp.QuoteMeta(noLocalStart) + `\w+%'\)(?: AND \((.*)\))?$`)
 
 // clientOrigin is the same for all connections of one user with one client id.
 func (c *conn) clientOrigin() string {
@@ -48,7 +49,7 @@ func (c *conn) subscriptionSelector(source *codec.Terminus, durable bool) (strin
 // setFilters reverses subscriptionSelector.
 func setFilters(source *codec.Terminus, stored string) {
 	var filters []codec.Value
-	if parts := noLocalSelector.FindStringSubmatch(stored); parts != nil {
+	if parts := noLocalSelector().FindStringSubmatch(stored); parts != nil {
 		source.NoLocal, stored = true, parts[1]
 		filters = append(filters, codec.Symbol("no-local"), codec.Composite(codec.DescNoLocal))
 	}

@@ -3,9 +3,9 @@ package web
 import (
 	"cmp"
 	"net/http"
-	"regexp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -35,9 +35,9 @@ func commandTarget(r *http.Request) string {
 }
 
 var (
-	messageLine = regexp.MustCompile(`^AMQ\d{4}`)
-	displayItem = regexp.MustCompile(`^([A-Z][A-Z0-9]*)(?:\((.*)\))?$`)
-	twoColumns  = regexp.MustCompile(`^(.{40})   ([A-Z].*)$`)
+	messageLine = lazy.Regexp(`^AMQ\d{4}`)
+	displayItem = lazy.Regexp(`^([A-Z][A-Z0-9]*)(?:\((.*)\))?$`)
+	twoColumns  = lazy.Regexp(`^(.{40})   ([A-Z].*)$`)
 )
 
 // remoteEntries splits the MQSC text of a remote reply into one entry per object or message.
@@ -47,7 +47,7 @@ func remoteEntries(cmd *attr.Command, reply *attr.Reply, asJSON bool) []api.Comm
 	}
 	var entries []api.CommandEntry
 	for _, line := range textOf(cmd, &attr.Reply{Text: reply.Text}) {
-		if len(entries) == 0 || messageLine.MatchString(line) {
+		if len(entries) == 0 || messageLine().MatchString(line) {
 			entries = append(entries, api.CommandEntry{CompletionCode: reply.CC, ReasonCode: reply.RC})
 		}
 		last := &entries[len(entries)-1]
@@ -70,7 +70,8 @@ func splitItems(lines []string) []string {
 	var items []string
 	for _, line := range lines {
 		parts := []string{line}
-		if m := twoColumns.FindStringSubmatch(line); m != nil && displayItem.MatchString(strings.TrimSpace(m[1])) && displayItem.MatchString(m[2]) {
+		m := twoColumns().FindStringSubmatch(line)
+		if m != nil && displayItem().MatchString(strings.TrimSpace(m[1])) && displayItem().MatchString(m[2]) {
 			parts = m[1:]
 		}
 		for _, part := range parts {
@@ -87,7 +88,7 @@ func splitItems(lines []string) []string {
 func parseRow(cmd *attr.Command, lines []string) *attr.Row {
 	row := &attr.Row{}
 	for _, text := range splitItems(lines) {
-		m := displayItem.FindStringSubmatch(text)
+		m := displayItem().FindStringSubmatch(text)
 		if m == nil {
 			continue
 		}

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun"
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun/casefile"
@@ -208,11 +208,11 @@ func (t *flowTest) check(path string) (*junitProblem, error) {
 	}
 }
 
-var plainPath = regexp.MustCompile(`^[\w./-]+$`)
+var plainPath = lazy.Regexp(`^[\w./-]+$`)
 
 // shellWord quotes a path for a command that the user may copy.
 func shellWord(path string) string {
-	if plainPath.MatchString(path) {
+	if plainPath().MatchString(path) {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun"
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun/casefile"
@@ -72,8 +73,8 @@ type messageOption struct {
 
 var (
 	delayNames    = map[string]string{"put": "at", "replay": "at", "post": "at", "reply": "after"}
-	messageSyntax = regexp.MustCompile(`^([^=]+)=(.+?)(,(\w+)=([^,=]*))?$`)
-	webSyntax     = regexp.MustCompile(`^(/.*?)=([^=]+?)(,(\w+)=([^,=]*))?$`) // the path may have a query
+	messageSyntax = lazy.Regexp(`^([^=]+)=(.+?)(,(\w+)=([^,=]*))?$`)
+	webSyntax     = lazy.Regexp(`^(/.*?)=([^=]+?)(,(\w+)=([^,=]*))?$`) // the path may have a query
 )
 
 func parseMessageOption(o runOption) (m messageOption, err error) {
@@ -81,7 +82,7 @@ func parseMessageOption(o runOption) (m messageOption, err error) {
 	if o.name == "post" {
 		syntax, target = webSyntax, "/PATH"
 	}
-	parts := syntax.FindStringSubmatch(o.value)
+	parts := syntax().FindStringSubmatch(o.value)
 	if delayNames[o.name] == "" || parts == nil || parts[3] != "" && parts[4] != delayNames[o.name] {
 		return m, fmt.Errorf("write %s=FILE or %[1]s=FILE,%s=3s", target, delayNames[o.name])
 	}
@@ -142,7 +143,7 @@ func (r *flowRun) apply(spec *flowrun.Spec, o runOption) (err error) {
 		}
 		spec.Masks = append(spec.Masks, mask)
 	case "qmgr":
-		if spec.QMgr = o.value; !managerName.MatchString(o.value) {
+		if spec.QMgr = o.value; !managerName().MatchString(o.value) {
 			err = errors.New("it is not the name of a queue manager")
 		}
 	case "env":
@@ -154,7 +155,7 @@ func (r *flowRun) apply(spec *flowrun.Spec, o runOption) (err error) {
 	return err
 }
 
-var managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+var managerName = lazy.Regexp(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // parseStart reads --now. Its offset becomes the local time zone, whatever the zone of this machine is.
 func parseStart(text string) (time.Time, error) {

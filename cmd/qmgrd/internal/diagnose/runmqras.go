@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -45,7 +45,7 @@ Examples:
   runmqras -qmlist QM1 -section defs -outputdir /tmp/report`,
 }
 
-var caseNumber = regexp.MustCompile(`^\w[\w,.-]{0,39}$`)
+var caseNumber = lazy.Regexp(`^\w[\w,.-]{0,39}$`)
 
 func runmqras(e *cli.Env, p *cli.Parsed) error {
 	limit, err := checkRunmqras(e, p)
@@ -90,7 +90,7 @@ func checkRunmqras(e *cli.Env, p *cli.Parsed) (time.Duration, error) {
 			return 0, paths.ValidName(qm)
 		}
 	}
-	if p.Has("-caseno") && !caseNumber.MatchString(p.Flags["-caseno"]) {
+	if p.Has("-caseno") && !caseNumber().MatchString(p.Flags["-caseno"]) {
 		return 0, errors.New("-caseno takes up to 40 letters, digits, commas, periods and hyphens")
 	}
 	if p.Has("-outputdir") && p.Has("-workdirectory") {

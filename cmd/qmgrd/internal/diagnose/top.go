@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -141,12 +141,12 @@ func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (
 }
 
 // sourcePort is the part of a network error that differs in each attempt.
-var sourcePort = regexp.MustCompile(`:\d+->`)
+var sourcePort = lazy.Regexp(`:\d+->`)
 
 // reconnect tries until a context's server replies again. It reports each new cause, such as a changed certificate.
 func reconnect(e *cli.Env, err error, interval time.Duration, fetch func(context.Context) (*api.Top, error)) (t *api.Top, _ error) {
 	for reported := ""; errors.As(err, new(*adminsock.LinkError)); {
-		if cause := sourcePort.ReplaceAllString(err.Error(), ""); cause != reported {
+		if cause := sourcePort().ReplaceAllString(err.Error(), ""); cause != reported {
 			reported = cause
 			fmt.Fprintf(e.Stderr, "warning: %s; reconnecting\n", textfile.Escape(err.Error()))
 		}

@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -86,7 +86,7 @@ func runmqdlq(e *cli.Env, p *cli.Parsed) error {
 		}
 	}
 	// The command line overrides INPUTQM, which the queue manager would compare with its own name.
-	e.Stdin = strings.NewReader(inputQM.ReplaceAllString(rules, "INPUTQM(' ')"))
+	e.Stdin = strings.NewReader(inputQM().ReplaceAllString(rules, "INPUTQM(' ')"))
 	cl, err := cli.Connect(dir, qm)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func runmqdlq(e *cli.Env, p *cli.Parsed) error {
 	return dlqhandler(e, cl, queue)
 }
 
-var inputQM = regexp.MustCompile(`(?i)\bINPUTQM *\([^)\n]*\)`)
+var inputQM = lazy.Regexp(`(?i)\bINPUTQM *\([^)\n]*\)`)
 
 // readRules reads a rule table. With -u, IBM's runmqdlq takes a password from the first line; it is skipped.
 func readRules(in io.Reader, password bool) (string, error) {

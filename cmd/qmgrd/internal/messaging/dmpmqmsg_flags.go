@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -25,7 +25,7 @@ var contextOptions = map[string][2]int32{
 	"n": {0, mqi.MQPMO_NO_CONTEXT},
 }
 
-var styleSyntax = regexp.MustCompile(`^(?:[aAHiNs]|w([1-9]\d{0,3}))*$`)
+var styleSyntax = lazy.Regexp(`^(?:[aAHiNs]|w([1-9]\d{0,3}))*$`)
 
 // parseEndpoints works out where messages come from and where they go.
 func (d *messageDump) parseEndpoints() error {
@@ -71,7 +71,7 @@ func (d *messageDump) parseOptions() error {
 	context, ok := contextOptions[cmp.Or(d.Flags["-C"], "A")]
 	batch, batchErr := strconv.ParseInt(cmp.Or(d.Flags["-t"], "200"), 10, 32)
 	wait, waitErr := strconv.ParseUint(cmp.Or(d.Flags["-w"], "0"), 10, 31)
-	style := styleSyntax.FindStringSubmatch(strings.Join(d.All["-d"], ""))
+	style := styleSyntax().FindStringSubmatch(strings.Join(d.All["-d"], ""))
 	switch {
 	case !ok:
 		return errors.New("-C takes A, I, a, i, d or n")

@@ -3,13 +3,13 @@ package messaging
 import (
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -97,11 +97,11 @@ func matchPutTime(f *api.Filter, flag, operator, value string) error {
 	return err
 }
 
-var reasonName = regexp.MustCompile(`^MQ(RC|RCCF|FB)_`)
+var reasonName = lazy.Regexp(`^MQ(RC|RCCF|FB)_`)
 
 func matchReason(f *api.Filter, value string) error {
 	number := strings.ToUpper(value)
-	if reasonName.MatchString(number) {
+	if reasonName().MatchString(number) {
 		number, _ = mqi.ConstantText(number) // an unknown name is no number
 	}
 	reason, err := strconv.ParseInt(number, 10, 32)
@@ -112,10 +112,10 @@ func matchReason(f *api.Filter, value string) error {
 	return nil
 }
 
-var destinationForm = regexp.MustCompile(`^([\w./%]{1,48}|[\w./%]{0,48}\*)(@[\w./%]{1,48})?$`)
+var destinationForm = lazy.Regexp(`^([\w./%]{1,48}|[\w./%]{0,48}\*)(@[\w./%]{1,48})?$`)
 
 func matchDestination(f *api.Filter, value string) error {
-	if !destinationForm.MatchString(value) {
+	if !destinationForm().MatchString(value) {
 		return fmt.Errorf("--destination %s: use QUEUE or QUEUE@QMGR, where QUEUE may end in *", value)
 	}
 	f.Destination = value

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // Limits of one inquiry.
@@ -22,7 +22,7 @@ type Request struct {
 	Wait int      `json:"wait"`           // seconds, for the last of them
 }
 
-var managerName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`) })
+var managerName = lazy.Regexp(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // Check returns why a queue manager must not act on a request.
 func (r *Request) Check(self string) error {

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
 // Type is the kind of a repository message.
@@ -85,9 +85,9 @@ func Decode(data []byte) (*Message, error) {
 
 // These are compiled at their first use, because that takes long enough to slow the start of every command.
 var (
-	namePattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w./%]{1,48}$`) })
-	qmidPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w./%-]{1,80}$`) })
-	keyPattern  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(C/[\w./%]{1,20}|[QT]/[\w./%]{1,48}|A/[!-~]+)$`) })
+	namePattern = lazy.Regexp(`^[\w./%]{1,48}$`)
+	qmidPattern = lazy.Regexp(`^[\w./%-]{1,80}$`)
+	keyPattern  = lazy.Regexp(`^(C/[\w./%]{1,20}|[QT]/[\w./%]{1,48}|A/[!-~]+)$`)
 )
 
 func (m *Message) validate() error {

@@ -2,12 +2,12 @@ package messaging
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
@@ -17,7 +17,7 @@ import (
 const hdrProperties = "ibm-mq-usr"
 
 var (
-	propertySyntax = regexp.MustCompile(`^\s*([^;,\s]+)\s*;\s*(?:"((?:[^"\\]|\\.)*)"|([^;,"]*?))\s*;\s*(\w+)\s*(?:,|$)`)
+	propertySyntax = lazy.Regexp(`^\s*([^;,\s]+)\s*;\s*(?:"((?:[^"\\]|\\.)*)"|([^;,"]*?))\s*;\s*(\w+)\s*(?:,|$)`)
 	unescapeQuoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
 
@@ -30,7 +30,7 @@ func parseProperties(headers []string) ([]mqi.Property, error) {
 			return nil, exchange.Refuse("MQWB9104E", "%s is not UTF-8", hdrProperties)
 		}
 		for rest != "" {
-			match := propertySyntax.FindStringSubmatch(rest)
+			match := propertySyntax().FindStringSubmatch(rest)
 			if match == nil {
 				return nil, exchange.Refuse("MQWB9104E", `%s: %s: use name;value;type, as in colour;"red";string`, hdrProperties, exchange.Clip(rest))
 			}
