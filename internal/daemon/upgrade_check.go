@@ -122,7 +122,7 @@ type failedCommands struct {
 	reasons map[string]string // by FILE:LINE
 }
 
-var loggedFailure = regexp.MustCompile(`(?m)^AMQ8940E: ((.+?):\d+): (.*)`)
+var loggedFailure = regexp.MustCompile(`(?m)^AMQ8940E: ((.+?):\d+) ?: (.*)`)
 
 // failedAtLastStart reads the error log between the last two entries that say that the queue manager is ready.
 func failedAtLastStart(dir string) (failedCommands, error) {

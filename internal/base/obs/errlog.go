@@ -62,11 +62,27 @@ func (l *ErrorLog) entry(id, text string, fields map[string]any) []byte {
 	if ins := inserts(fields); ins != "" {
 		fmt.Fprintf(&b, "%20sCommentInsert1(%s)\n", "", ins)
 	}
-	fmt.Fprintf(&b, "\n%s: %s\n", id, clean(text))
+	fmt.Fprintf(&b, "\n%s: %s\n", id, detachColons(clean(text)))
 	n, _ := Explain(id)
-	fmt.Fprintf(&b, "\nEXPLANATION:\n%s\nACTION:\n%s\n", n.Explanation, n.Action)
+	fmt.Fprintf(&b, "\nEXPLANATION:\n%s\nACTION:\n%s\n", detachColons(n.Explanation), n.Action)
 	fmt.Fprintf(&b, "%s\n", strings.Repeat("-", 79))
 	return b.Bytes()
+}
+
+// detachColons puts a space before each colon that ends a word, because collectors take such a word for the next section's heading.
+// They never do that with the first word.
+func detachColons(text string) string { return replaceAfterFirstWord(text, ": ", " : ") }
+
+// attachColons undoes detachColons.
+func attachColons(text string) string { return replaceAfterFirstWord(text, " : ", ": ") }
+
+// replaceAfterFirstWord treats the end of the text as a space.
+func replaceAfterFirstWord(text, from, to string) string {
+	first, rest, found := strings.Cut(text, " ")
+	if !found {
+		return text
+	}
+	return first + " " + strings.TrimSuffix(strings.ReplaceAll(rest+" ", from, to), " ")
 }
 
 func inserts(fields map[string]any) string {

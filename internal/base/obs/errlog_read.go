@@ -50,7 +50,7 @@ func ParseErrorLogEntry(text string) (e ErrorLogEntry, ok bool) {
 		e.Explanation = ""
 	}
 	e.ID, text, _ = strings.Cut(text, ": ")
-	e.Text = strings.TrimPrefix(text, e.ID+": ")
+	e.Text, e.Explanation = attachColons(strings.TrimPrefix(text, e.ID+": ")), attachColons(e.Explanation)
 	return e, complete && dated
 }
 

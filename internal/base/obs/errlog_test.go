@@ -21,3 +21,22 @@ func TestErrorLogEntriesHaveTheLayoutThatCollectorsParse(t *testing.T) {
 		}
 	}
 }
+
+// Collectors end the text before the first later word that ends in a colon.
+func TestColonsDoNotEndTheTextForCollectorsAndAreReadBack(t *testing.T) {
+	log, err := OpenErrorLog(t.TempDir(), "QM1", "9.4.1.0", 0, fixed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	shipped := regexp.MustCompile(`AMQ9202E: .*? (\S+:) `)
+	for _, text := range []string{"channel A at h:1: dial tcp: refused", "MQOPEN: no: way", "ends with:", "a : b :c", "a b: : c", "one:"} {
+		entry := string(log.entry("AMQ9202E", text, nil))
+		if heading := shipped.FindStringSubmatch(strings.Join(strings.Fields(entry), " "))[1]; heading != "EXPLANATION:" {
+			t.Errorf("a collector cuts %q at %q", text, heading)
+		}
+		if e, _ := ParseErrorLogEntry(entry); e.Text != text {
+			t.Errorf("%q was read back as %q", text, e.Text)
+		}
+	}
+}

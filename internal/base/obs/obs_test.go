@@ -40,7 +40,7 @@ func TestEventsReachTheErrorLog(t *testing.T) {
 	}
 	text := string(b)
 	for _, want := range []string{"AMQ5051I: ready", "port(1414)", "QMgr(QM1)", "EXPLANATION:", "ACTION:",
-		"Time(2026-11-29T22:00:00.000Z)", "AMQ6109E: put failed: disk full"} {
+		"Time(2026-11-29T22:00:00.000Z)", "AMQ6109E: put failed : disk full"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("error log lacks %q:\n%s", want, text)
 		}
