@@ -3,16 +3,19 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 )
 
 // Discards returns the counts of discarded messages.
 func (m *Manager) Discards() *discard.Ledger { return m.discards }
 
 // Discarded records messages that are already gone.
-func (m *Manager) Discarded(e discard.Event) {
+func (m *Manager) Discarded(e discard.Event) { m.discarded(e, history.NoGets) }
+
+func (m *Manager) discarded(e discard.Event, witness history.Witness) {
 	m.discards.Record(e)
 	m.tracer.discarded(e)
-	m.tracer.noteDiscard(&e)
+	m.tracer.noteDiscard(&e, witness)
 }
 
 // DiscardOnCommit records messages that are gone once the connection's unit of work commits.
@@ -37,7 +40,7 @@ func (u *uow) discardMessage(reason discard.Reason, object string, md *mqi.MD) {
 
 // discarded records n messages that are gone from the queue. For a reason that is not logged, the caller may hold q.mu.
 func (q *Queue) discarded(reason discard.Reason, n int) {
-	q.m.Discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name})
+	q.m.discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name}, q.witness(true))
 }
 
 // dropCount counts the messages that a deleted or reset queue drops in one step, so that they are reported together.
@@ -56,8 +59,8 @@ func (d *dropCount) report(q *Queue) {
 	if d.count == 0 {
 		return
 	}
-	q.m.Discarded(discard.Event{Reason: d.why, Count: d.count, Object: q.obj.Name, Persistent: d.persistent})
+	q.m.discarded(discard.Event{Reason: d.why, Count: d.count, Object: q.obj.Name, Persistent: d.persistent}, q.witness(true))
 	if d.why == discard.Cleared {
-		q.m.tracer.noteClear(q.obj.Name, byReset, d.count)
+		q.noteClear(byReset, d.count, true)
 	}
 }

@@ -308,11 +308,19 @@ func notePrepared(e *effects) {
 // byReset is who clears the messages that Reset discards.
 var byReset = changelog.Actor{Origin: "reset"}
 
-// noteClear records what a CLEAR QLOCAL or a reset has removed from a queue as one entry.
-func (t *tracer) noteClear(queue string, by changelog.Actor, count int) {
-	if t.history != nil && count > 0 {
-		t.recordNow(&history.Note{Op: history.Clear, Queue: queue, Time: t.clock.Now().UnixMicro(), Detail: &history.Detail{Count: count},
-			Party: history.NewParty(cmp.Or(by.Application, by.Origin), by.User, "")})
+// witness returns the Witness for a removal from the queue. whole says that the removal has not ended early.
+func (q *Queue) witness(whole bool) history.Witness {
+	if h := q.m.tracer.history; h != nil && whole && q.shared == nil {
+		return h.WitnessOf(q.obj.Name)
+	}
+	return history.NoGets
+}
+
+// noteClear records what a CLEAR QLOCAL or a reset has removed from the queue as one entry.
+func (q *Queue) noteClear(by changelog.Actor, count int, whole bool) {
+	if t := &q.m.tracer; t.history != nil && count > 0 {
+		t.recordNow(&history.Note{Op: history.Clear, Queue: q.obj.Name, Time: t.clock.Now().UnixMicro(), Bytes: uint32(q.witness(whole)),
+			Detail: &history.Detail{Count: count}, Party: history.NewParty(cmp.Or(by.Application, by.Origin), by.User, "")})
 	}
 }
 
@@ -321,12 +329,12 @@ var flowDiscards = []discard.Reason{discard.FlowFailed, discard.FlowClientGone, 
 	discard.FlowResolved}
 
 // noteDiscard records discarded messages that have no entry of their own.
-func (t *tracer) noteDiscard(d *discard.Event) {
+func (t *tracer) noteDiscard(d *discard.Event, witness history.Witness) {
 	if d.Reason == discard.NoSubscriber || t.history == nil || d.Count == 0 || d.Reason == discard.Expired || d.Reason == discard.Cleared {
 		return
 	}
 	n := history.Note{Op: history.Discard, MsgID: d.MsgID, CorrelID: d.CorrelID, Time: t.clock.Now().UnixMicro(),
-		Persistent: d.Persistent, Detail: &history.Detail{Reason: d.Reason.String(), Count: d.Count}}
+		Bytes: uint32(witness), Persistent: d.Persistent, Detail: &history.Detail{Reason: d.Reason.String(), Count: d.Count}}
 	switch { // only a queue's name may be in n.Queue, because that decides who sees the entry
 	case d.Reason == discard.SubscriberUnavailable, d.OfTopic:
 		n.Topic = d.Object
@@ -347,6 +355,17 @@ func DiscardOf(reason discard.Reason, object string, md *mqi.MD) discard.Event {
 		Persistent: md.Persistence == mqi.MQPER_PERSISTENT}
 }
 
+// sampleHigh returns the highest depth that a put has caused in the history's current interval.
+func (q *Queue) sampleHigh(endInterval bool) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	highest := q.watch.sampleHigh
+	if endInterval && highest > 0 { // queues that were never used share their state
+		q.watch.sampleHigh = 0
+	}
+	return highest
+}
+
 // HistorySource returns what the history samples.
 func HistorySource(m *Manager) history.Source {
 	eachQueue := func(visit func(*Queue)) {
@@ -361,10 +380,10 @@ func HistorySource(m *Manager) history.Source {
 			topics, _ := m.TreeCounts()
 			return topics
 		},
-		EachQueue: func(visit func(history.Activity)) {
+		EachQueue: func(endInterval bool, visit func(history.Activity)) {
 			eachQueue(func(q *Queue) {
-				a := q.activity()
-				visit(history.Activity{Queue: a.Name, Depth: uint64(a.Depth), Puts: a.Puts, Gets: a.Gets})
+				a, highest := q.activity(), q.sampleHigh(endInterval)
+				visit(history.Activity{Queue: a.Name, Depth: uint64(a.Depth), Puts: a.Puts, Gets: a.Gets, Highest: uint64(highest)})
 			})
 		},
 		EachUncommitted: func(visit func(string, int)) {

@@ -17,7 +17,7 @@ import (
 func (r *rig) startHistory(s history.Settings) (expect func(want string)) {
 	h := history.New(history.Options{Settings: s, Dir: r.t.TempDir(), FS: vfs.OS(), Clock: r.clk, Memory: 1 << 30,
 		MemoryShort: func() bool { return false }, Report: func(err error) { r.t.Error(err) }})
-	h.Start(history.Source{Topics: func() int { return 0 }, EachQueue: func(func(history.Activity)) {}})
+	h.Start(history.Source{Topics: func() int { return 0 }, EachQueue: func(bool, func(history.Activity)) {}})
 	r.t.Cleanup(func() { _ = h.Close() })
 	r.opt.History = h
 	r.restart(store.Immediate)

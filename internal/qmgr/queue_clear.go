@@ -17,11 +17,11 @@ import (
 
 // Clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
 // (2055). It keeps to the context's DiscardLimit.
-func (q *Queue) Clear(ctx context.Context) error {
+func (q *Queue) Clear(ctx context.Context) (failure error) {
 	by, total := changelog.ActorOf(ctx), 0
 	defer func() {
 		q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total)
-		q.m.tracer.noteClear(q.obj.Name, by, total)
+		q.noteClear(by, total, failure == nil)
 	}()
 	for {
 		size := clearBatch

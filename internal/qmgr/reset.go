@@ -50,11 +50,11 @@ func Reset(m *Manager) error {
 }
 
 // removeStale removes the stale messages that no unit of work holds.
-func removeStale(m *Manager, queues []*Object) error {
+func removeStale(m *Manager, queues []*Object) (failure error) {
 	removed := map[string]int{}
 	defer func() {
 		for _, o := range queues {
-			m.tracer.noteClear(o.Name, byReset, removed[o.Name])
+			o.Queue.noteClear(byReset, removed[o.Name], failure == nil)
 		}
 	}()
 	for {

@@ -47,6 +47,8 @@ type Coverage struct {
 	LossesLimitedUntil time.Time `json:"lossesLimitedUntil,omitzero"`
 	// Uncommitted is known only to a running queue manager.
 	Uncommitted *OpenWork `json:"uncommitted,omitempty"`
+	// OpenEnds are the queues on which a story ends without an answer.
+	OpenEnds []OpenEnd `json:"openEnds,omitempty"`
 	// Notes say the above in words.
 	Notes []string `json:"notes"`
 }
@@ -270,6 +272,9 @@ func (c *Coverage) Describe(zone *time.Location) {
 			c.Notes = []string{"The files of the history are damaged or cannot be read."}
 		}
 		return
+	}
+	for _, open := range c.OpenEnds {
+		c.Notes = append(c.Notes, open.note(at))
 	}
 	if c.From.IsZero() {
 		c.Notes = append(c.Notes, fmt.Sprintf("The history ends at %s, and its puts and gets are gone.", at(c.To)))

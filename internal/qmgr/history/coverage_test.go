@@ -71,7 +71,7 @@ func TestEntriesBeyondTheQuotaAreFoundAndNotClaimedForLonger(t *testing.T) {
 		var quota Quota
 		clearQueue := func() {
 			quota.Record(r.History, time.Now(), Committed, &Note{Op: Clear, Queue: "Q", Time: time.Now().UnixMicro(),
-				Detail: &Detail{Count: 1}})
+				Bytes: uint32(PersistentGets), Detail: &Detail{Count: 1}})
 		}
 		for range quotaEntries {
 			clearQueue()
@@ -108,6 +108,90 @@ func TestDeletedQueueKeepsItsDepths(t *testing.T) {
 		d, err := r.Depths(r.t.Context(), map[string]bool{"Q": true}, Query{})
 		if err != nil || len(d.Points) != 2 || d.Points[0].Depth != 5 || !strings.HasSuffix(d.Summary(time.UTC), noSuchQueue) {
 			t.Errorf("%+v, %v", d, err)
+		}
+	})
+}
+
+func TestRemovalEndsAStoryOnlyIfNoOtherEndIsPossible(t *testing.T) {
+	put := Note{Op: Put, Queue: "Q", MsgID: id(1), Persistent: true}
+	get := Note{Op: Get, Queue: "Q", MsgID: id(1), Persistent: true}
+	volatile := Note{Op: Put, Queue: "Q", MsgID: id(1)}
+	inTransit := Note{Op: Put, Queue: "Q", MsgID: id(1), Persistent: true, Detail: &Detail{Destination: "FAR"}}
+	cleared := func(w Witness) Note { return Note{Op: Clear, Queue: "Q", Bytes: uint32(w), Detail: &Detail{Count: 1}} }
+	refused := Note{Op: Discard, Queue: "Q", Persistent: true, Bytes: uint32(AllGets), Detail: &Detail{Count: 1, Reason: "event_message"}}
+	var restart Note
+	for name, c := range map[string]struct {
+		notes []Note
+		want  string
+	}{
+		"persistent":             {[]Note{put, cleared(PersistentGets)}, "ended"},
+		"nonpersistent":          {[]Note{volatile, cleared(PersistentGets)}, "not known"},
+		"on a chosen queue":      {[]Note{volatile, cleared(AllGets)}, "ended"},
+		"shared, or from 0.10.0": {[]Note{put, cleared(NoGets), cleared(AllGets)}, "not known"},
+		"after a gap":            {[]Note{put, restart, cleared(AllGets)}, "not known"},
+		"before a gap":           {[]Note{put, cleared(AllGets), restart}, "ended"},
+		"a repeated MsgId":       {[]Note{put, cleared(AllGets), put, get, cleared(AllGets)}, "not known"},
+		"in transit":             {[]Note{inTransit, cleared(AllGets)}, "ended"},
+		"perhaps expired":        {[]Note{inTransit, {Op: Expire, Queue: "Q", Hashed: true}, cleared(AllGets)}, "not known"},
+		"another was refused":    {[]Note{put, refused}, ""},
+	} {
+		scenario(t, func(r *rig) {
+			r.start(0)
+			defer r.stop()
+			for _, n := range c.notes {
+				time.Sleep(time.Second)
+				if n.Time = time.Now().UnixMicro(); n.Op != 0 {
+					r.Record(time.Now(), Committed, &n)
+					continue
+				}
+				r.stop()
+				r.start(0)
+			}
+			a, got := r.find(Query{MsgIDs: []mqi.ID{id(1)}}), ""
+			if last := a.Events[len(a.Events)-1]; last.Probable && last.Bytes == 0 {
+				got = "ended"
+			}
+			if strings.HasPrefix(a.Coverage.Notes[0], "It is not known whether the message was still on Q at ") {
+				got += "not known"
+			}
+			if got != c.want {
+				t.Errorf("%s: got %q, want %q: %+v", name, got, c.want, a)
+			}
+		})
+	}
+}
+
+func TestAnswerThatLeavesOutEventsHasTheFirst(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.start(0)
+		defer r.stop()
+		for _, op := range []Op{DeadLetter, Get, Get, Get, Get, Get} {
+			time.Sleep(time.Second)
+			r.record(op, 1, 1)
+		}
+		if a := r.find(Query{MsgIDs: []mqi.ID{id(1)}, Limit: 2}); len(a.Events) != 2 || a.First == nil || a.First.Op != "dead-letter" {
+			t.Errorf("%+v", a)
+		}
+	})
+}
+
+func TestBurstBetweenTwoSamplesIsKeptByTheMinuteAndByTheHour(t *testing.T) {
+	scenario(t, func(r *rig) {
+		r.queues = func(minute int, visit func(Activity)) {
+			if visit(Activity{Queue: "Q2", Depth: 1, Highest: 9}); minute == 2 {
+				visit(Activity{Queue: "Q", Puts: 5000, Gets: 5000, Highest: 5000})
+			}
+		}
+		r.start(0)
+		time.Sleep(3*sampleInterval + time.Second)
+		r.stop()
+		for _, want := range []string{"The highest depth was 5000, in the minute before 2000-01-01 00:02 UTC. At 2000-01-01 00:03 UTC it was 0.",
+			"It was up to 5000 in the hour before 2000-01-01 00:03 UTC."} {
+			d, err := r.Reader(r.t.Context()).Depths(r.t.Context(), map[string]bool{"Q": true}, Query{})
+			if got := d.Summary(time.UTC); err != nil || !strings.HasSuffix(got, want) {
+				t.Errorf("got %q and %v, want %s", got, err, want)
+			}
+			r.check(os.RemoveAll(fileName(r.dir, minutes, 1)))
 		}
 	})
 }

@@ -17,9 +17,12 @@ type Point struct {
 	Time    time.Time `json:"time"`
 	Seconds float64   `json:"seconds"` // 0 for the first point after a start
 	Depth   uint64    `json:"depth"`   // the highest of an hour
-	Puts    uint64    `json:"puts"`
-	Gets    uint64    `json:"gets"`
-	Topics  uint64    `json:"tpcount,omitempty"`
+	// Highest is the highest depth during the seconds, if that is above Depth. A total of several queues has none.
+	Highest uint64 `json:"highest,omitempty"`
+	Hourly  bool   `json:"hourly,omitempty"` // the point stands for up to an hour
+	Puts    uint64 `json:"puts"`
+	Gets    uint64 `json:"gets"`
+	Topics  uint64 `json:"tpcount,omitempty"`
 }
 
 // Depths is the history of some queues' depths and rates.
@@ -28,6 +31,8 @@ type Depths struct {
 	Omitted  int      `json:"omitted,omitempty"` // samples that kept only busier queues
 	Growth   *Growth  `json:"growth,omitempty"`
 	Coverage Coverage `json:"coverage"`
+	// Text is the Summary, with times in UTC. Only the HTTP interface sets it.
+	Text string `json:"summary,omitempty"`
 	// Notice says that nothing was recorded for the queue, or that it does not exist.
 	Notice string `json:"notice,omitempty"`
 
@@ -79,7 +84,9 @@ func (r Reader) readDepths(ctx context.Context, queues map[string]bool, q Query)
 			case s.partial && len(s.queues) < len(queues): // the total may be too low
 				d.Omitted++
 			default:
-				points = append(newest(points, maxPoints-1), s.point())
+				p := s.point(len(queues))
+				p.Hourly = kind == hours
+				points = append(newest(points, maxPoints-1), p)
 				d.recorded = d.recorded || len(s.queues) > 0
 			}
 			return valid
@@ -110,7 +117,7 @@ func (h *History) Depths(ctx context.Context, queues map[string]bool, q Query) (
 		return d, err
 	}
 	exists := len(queues) == 0
-	h.sampler.source.EachQueue(func(a Activity) { exists = exists || queues[a.Queue] })
+	h.sampler.source.EachQueue(false, func(a Activity) { exists = exists || queues[a.Queue] })
 	if !exists {
 		if d.Notice = noSuchQueue; !d.recorded {
 			d.Points, d.Notice = nil, nothingRecorded+". "+noSuchQueue
@@ -124,7 +131,7 @@ func (h *History) Depths(ctx context.Context, queues map[string]bool, q Query) (
 	s := h.sampler.measure(now, nil)
 	s.queues = slices.DeleteFunc(s.queues, func(a Activity) bool { return !queues[a.Queue] })
 	if !s.partial || len(s.queues) == len(queues) {
-		d.Points = append(d.Points, s.point())
+		d.Points = append(d.Points, s.point(len(queues)))
 		d.Growth = growthOf(d.Points)
 	}
 	return d, nil
@@ -138,10 +145,14 @@ func (d *Depths) OmitTopics() {
 	d.Growth = growthOf(d.Points)
 }
 
-func (s *sample) point() Point {
+// point adds up the sample's queues, which are some of the wanted ones.
+func (s *sample) point(wanted int) Point {
 	p := Point{Time: micros(s.time), Seconds: float64(s.length) / 1e6, Topics: s.topics}
 	for _, a := range s.queues {
 		p.Depth, p.Puts, p.Gets = p.Depth+a.Depth, p.Puts+a.Puts, p.Gets+a.Gets
+		if wanted == 1 && a.Highest > a.Depth {
+			p.Highest = a.Highest
+		}
 	}
 	return p
 }
@@ -208,9 +219,15 @@ func isSteady(points []Point, top Point) bool {
 	return false
 }
 
-// Summary says in words when the depth began to grow.
+// Summary says in words when the depth began to grow, and how high it was.
 func (d *Depths) Summary(zone *time.Location) string {
 	at := func(p Point) string { return p.Time.In(zone).Format("2006-01-02 15:04 MST") }
+	when := func(p Point) string {
+		if p.Hourly {
+			return "in the hour before " + at(p)
+		}
+		return "at " + at(p)
+	}
 	omitted := ""
 	if d.Omitted > 0 {
 		omitted = fmt.Sprintf(" %s kept only busier queues.", counted(uint64(d.Omitted), "sample"))
@@ -218,14 +235,30 @@ func (d *Depths) Summary(zone *time.Location) string {
 	if len(d.Points) == 0 {
 		return cmp.Or(d.Notice, "No depth is recorded for this period.") + omitted
 	}
-	text := "The depth did not grow in this period."
+	first, last := d.Points[0], d.Points[len(d.Points)-1]
+	deepest := slices.MaxFunc(d.Points, func(a, b Point) int { return cmp.Compare(a.Depth, b.Depth) })
+	peak := slices.MaxFunc(d.Points, func(a, b Point) int { return cmp.Compare(a.Highest, b.Highest) })
+	var sentences []string
 	if g := d.Growth; g != nil {
 		began := "began to grow after " + at(g.Began)
-		if g.Began.Time.Equal(d.Points[0].Time) && g.Began.Depth > 0 {
+		if g.Began.Hourly {
+			began = "began to grow within an hour of " + at(g.Began)
+		}
+		if g.Began.Time.Equal(first.Time) && g.Began.Depth > 0 {
 			began = "has grown since this period began at " + at(g.Began)
 		}
-		text = fmt.Sprintf("The depth %s, from %d, and reached %d at %s.", began, g.Began.Depth, g.Reached.Depth, at(g.Reached))
+		sentences = append(sentences,
+			fmt.Sprintf("The depth %s, from %d, and reached %d %s.", began, g.Began.Depth, g.Reached.Depth, when(g.Reached)))
 	}
-	last := d.Points[len(d.Points)-1]
-	return strings.TrimSpace(fmt.Sprintf("%s At %s it was %d.%s %s", text, at(last), last.Depth, omitted, d.Notice))
+	if peak.Highest > deepest.Depth {
+		sentences = append(sentences, fmt.Sprintf("The highest depth was %d, in the minute before %s.", peak.Highest, at(peak)))
+	} else if d.Growth == nil {
+		sentences = append(sentences, fmt.Sprintf("No depth above %d is recorded from %s to %s.", deepest.Depth, at(first), at(last)))
+	}
+	if last.Hourly {
+		sentences = append(sentences, fmt.Sprintf("It was up to %d %s.", last.Depth, when(last)))
+	} else {
+		sentences = append(sentences, fmt.Sprintf("At %s it was %d.", at(last), last.Depth))
+	}
+	return strings.TrimSpace(strings.Join(sentences, " ") + omitted + " " + d.Notice)
 }

@@ -34,9 +34,9 @@ type Event struct {
 	Application     string    `json:"application,omitempty"`
 	User            string    `json:"user,omitempty"`
 	Channel         string    `json:"channel,omitempty"`
-	// Probable marks a clear or discard that has only a count, and has probably removed the message.
+	// Probable marks a clear or discard that has only a count, and that came while the message was on the queue.
 	Probable bool `json:"probable,omitempty"`
-	// Reply marks the expiry of a reply or report whose own MsgId is not known.
+	// Reply marks the expiry of a message that is known only by its CorrelId: a reply, a report, or the message with a transmission header.
 	Reply bool `json:"reply,omitempty"`
 	// Text is the event in words, without its time and identifiers. It has no control characters.
 	Text string `json:"text"`
@@ -47,6 +47,9 @@ func (e *finding) event() Event {
 		Subscription: e.texts[subscriptionText], Destination: e.texts[destinationText], DestinationQMgr: e.texts[destinationQMgrText],
 		Reason: e.texts[reasonText], Count: e.count, MsgID: trace.IDText(e.msgID), CorrelID: trace.IDText(e.correlID),
 		Cause: trace.IDText(e.cause), Bytes: e.bytes, Persistent: e.flags&isPersistent != 0, Probable: e.probable, Reply: e.reply}
+	if e.hasOnlyCount() {
+		v.Bytes = 0 // the field holds a Witness
+	}
 	var others string
 	v.Application, others, _ = strings.Cut(e.texts[partyText], "\x00")
 	v.User, v.Channel, _ = strings.Cut(others, "\x00")
@@ -80,7 +83,7 @@ func (e *Event) words(op Op) string {
 	if e.Probable {
 		b.WriteString("probably among ")
 	} else if e.Reply {
-		b.WriteString("a reply or report ")
+		b.WriteString("a reply, a report or the message in transit ")
 	}
 	if (op == Clear || op == Discard) && e.MsgID == "" {
 		b.WriteString(counted(e.Count, "message") + " ")

@@ -96,6 +96,14 @@ func (h *History) Chooses(queue, topic string) bool {
 		topic != "" && slices.ContainsFunc(h.opt.Topics, func(f *pubsub.Filter) bool { return f.Match(topic) })
 }
 
+// WitnessOf returns which gets from a private queue are recorded.
+func (h *History) WitnessOf(queue string) Witness {
+	if h.Chooses(queue, "") {
+		return AllGets
+	}
+	return PersistentGets
+}
+
 // ChoosesAny reports whether Chooses can be true. h may be nil.
 func (h *History) ChoosesAny() bool { return h != nil && len(h.opt.Queues)+len(h.opt.Topics) > 0 }
 

@@ -85,7 +85,7 @@ func (r *rig) start(size int64) {
 	r.opt.SpaceForPuts = func() (uint64, bool) { return r.forPuts.Load(), r.forPuts.Load() > 0 }
 	r.Watch()
 	began := time.Now()
-	each := func(visit func(Activity)) { r.queues(int(time.Since(began).Minutes()), visit) }
+	each := func(_ bool, visit func(Activity)) { r.queues(int(time.Since(began).Minutes()), visit) }
 	r.Start(Source{Topics: func() int { return 7 }, EachQueue: each})
 	synctest.Wait()
 }
@@ -309,7 +309,9 @@ func TestStoryMarksWhatIsUncertain(t *testing.T) {
 		defer r.stop()
 		asked, reply := id(1), Note{Op: Expire, Queue: "R", Hashed: true}
 		binary.LittleEndian.PutUint32(reply.CorrelID[:], msghead.HashID(&asked))
-		counted := func(op Op, n int) Note { return Note{Op: op, Queue: "Q", Detail: &Detail{Count: n}} }
+		counted := func(op Op, n int) Note {
+			return Note{Op: op, Queue: "Q", Bytes: uint32(PersistentGets), Detail: &Detail{Count: n, Reason: map[Op]string{Discard: "stopped"}[op]}}
+		}
 		for _, n := range []Note{counted(Clear, 2), {Op: Put, Queue: "Q", MsgID: asked, Persistent: true}, reply, counted(Discard, 3),
 			counted(Clear, 4), counted(Clear, 5)} {
 			time.Sleep(time.Second)
@@ -320,7 +322,8 @@ func TestStoryMarksWhatIsUncertain(t *testing.T) {
 		for _, e := range r.find(Query{MsgIDs: []mqi.ID{asked}}).Events {
 			got = append(got, e.Text)
 		}
-		if !slices.Equal(got, []string{"put on Q, 0 bytes", "a reply or report expired on R", "probably among 4 messages cleared from Q"}) {
+		if !slices.Equal(got, []string{"put on Q, 0 bytes", "a reply, a report or the message in transit expired on R",
+			"probably among 4 messages cleared from Q"}) {
 			t.Errorf("%q", got)
 		}
 	})
@@ -518,7 +521,7 @@ func TestStoryFollowsRepliesCausesAndHashesWithinAuthority(t *testing.T) {
 func TestDepthsGoByMinutesAndThenByHours(t *testing.T) {
 	scenario(t, func(r *rig) {
 		r.queues = func(minute int, visit func(Activity)) {
-			visit(Activity{"Q", uint64(minute%2 + 100*max(minute-150, 0)), uint64(600 * minute), 0})
+			visit(Activity{"Q", uint64(minute%2 + 100*max(minute-150, 0)), uint64(600 * minute), 0, 0})
 		}
 		began := time.Now()
 		r.start(0)
@@ -549,7 +552,7 @@ func TestSamplesKeepTheBusiestQueuesWithinTheirSize(t *testing.T) {
 		name := func(n int) string { return fmt.Sprintf("%d.%s", n, strings.Repeat("Q", 40)) }
 		r.queues = func(minute int, visit func(Activity)) {
 			for n := range 5000 {
-				visit(Activity{name(n), 0, uint64(n * (minute + 1)), 0})
+				visit(Activity{name(n), 0, uint64(n * (minute + 1)), 0, 0})
 			}
 		}
 		r.start(0)
@@ -616,7 +619,7 @@ func FuzzReader(f *testing.F) {
 	}
 	f.Add(entries)
 	f.Add(sealed(entries))
-	f.Add((&sample{time: 5, length: 1, queues: []Activity{{"Q", 1, 2, 3}, {"QQ", 1, 0, 0}}}).appendTo(nil))
+	f.Add((&sample{time: 5, length: 1, queues: []Activity{{"Q", 1, 2, 3, 4}, {"QQ", 1, 0, 0, 0}}}).appendTo(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := Reader{FS: oneFile{data: slices.Concat(data, sealed(data), sealed(entries))}}
 		story, err := r.Events(t.Context(), Query{MsgIDs: []mqi.ID{id(1)}})
@@ -638,7 +641,7 @@ func FuzzReader(f *testing.F) {
 func BenchmarkFindInFullHistory(b *testing.B) {
 	h := New(Options{Dir: b.TempDir(), FS: vfs.OS(), Clock: clock.Real(), Memory: 1 << 30, MemoryShort: func() bool { return false },
 		Report: func(err error) { b.Error(err) }})
-	h.Start(Source{Topics: func() int { return 0 }, EachQueue: func(func(Activity)) {}})
+	h.Start(Source{Topics: func() int { return 0 }, EachQueue: func(bool, func(Activity)) {}})
 	defer h.Close()
 	const messages = 1_500_000
 	for n := range messages {

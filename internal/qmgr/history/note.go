@@ -63,7 +63,7 @@ type Note struct {
 	Party                      *Party  // nil for the queue manager
 	Detail                     *Detail // may be nil
 	Time                       int64   // of the call, in Unix microseconds
-	Bytes                      uint32
+	Bytes                      uint32  // for a Clear or a Discard with only a count, a Witness
 	Op                         Op
 	Persistent                 bool
 	InUnit                     bool // the call was under syncpoint

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"maps"
@@ -23,7 +24,8 @@ const (
 // Source is the queue manager whose depths and rates are sampled.
 type Source struct {
 	// EachQueue reports every queue that is not temporary. Its puts and gets count from the start.
-	EachQueue func(visit func(Activity))
+	// With endInterval, each queue forgets its highest depth once it has reported it.
+	EachQueue func(endInterval bool, visit func(Activity))
 	Topics    func() int // TPCOUNT
 	// EachUncommitted reports every such queue that has uncommitted puts or gets.
 	EachUncommitted func(visit func(queue string, count int))
@@ -33,6 +35,7 @@ type Source struct {
 type Activity struct {
 	Queue             string
 	Depth, Puts, Gets uint64
+	Highest           uint64 // the highest depth after a put in the interval
 }
 
 func (a Activity) weight() uint64 { return a.Depth + a.Puts + a.Gets }
@@ -67,7 +70,7 @@ func (s *sampler) measure(now time.Time, totals map[string][2]uint64) *sample {
 	if last != nil {
 		next.length = max(next.time-last.time, 0)
 	}
-	s.source.EachQueue(func(a Activity) {
+	s.source.EachQueue(totals != nil, func(a Activity) {
 		if totals != nil && a.Puts+a.Gets > 0 {
 			totals[a.Queue] = [2]uint64{a.Puts, a.Gets}
 		}
@@ -112,7 +115,8 @@ func (s *sampler) take(now time.Time) (minute, hour *sample) {
 			h.partial = true
 			continue
 		}
-		s.hourQueues[a.Queue] = Activity{a.Queue, max(sum.Depth, a.Depth), sum.Puts + a.Puts, sum.Gets + a.Gets}
+		s.hourQueues[a.Queue] = Activity{Queue: a.Queue, Depth: max(sum.Depth, a.Depth, a.Highest), Puts: sum.Puts + a.Puts,
+			Gets: sum.Gets + a.Gets}
 	}
 	if h.length >= time.Hour.Microseconds() {
 		hour = s.endHour()
@@ -146,6 +150,9 @@ func (h *History) Recent() map[string]uint64 {
 	return recent
 }
 
+// highestMark follows a queue's name in the record of its highest depth. A reader that does not know the mark sees another queue.
+const highestMark = "\x00"
+
 // appendTo encodes as many of the busiest queues as fit in maxSampleSize. They must come first.
 func (s *sample) appendTo(start []byte) []byte {
 	for kept := len(s.queues); ; kept -= kept/8 + 1 {
@@ -154,6 +161,11 @@ func (s *sample) appendTo(start []byte) []byte {
 			b = binary.AppendUvarint(b, n)
 		}
 		queues, before := slices.Clone(s.queues[:kept]), ""
+		for _, a := range s.queues[:kept] {
+			if a.Highest > a.Depth {
+				queues = append(queues, Activity{Queue: a.Queue + highestMark, Depth: a.Highest})
+			}
+		}
 		slices.SortFunc(queues, func(a, b Activity) int { return strings.Compare(a.Queue, b.Queue) })
 		for _, a := range queues {
 			common := 0
@@ -187,6 +199,8 @@ func parseSample(payload []byte, wanted map[string]bool) (s sample, valid bool) 
 		}
 		if wanted[string(name)] {
 			s.queues = append(s.queues, a)
+		} else if queue, marked := bytes.CutSuffix(name, []byte(highestMark)); marked && wanted[string(queue)] && len(s.queues) > 0 {
+			s.queues[len(s.queues)-1].Highest = a.Depth // the record follows its queue's
 		}
 	}
 	return s, !c.broken && isTime(s.time) && isTime(s.length)

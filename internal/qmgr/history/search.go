@@ -23,6 +23,8 @@ const (
 type Answer struct {
 	Events []Event `json:"events"` // oldest first
 	More   bool    `json:"more"`   // older events are left out
+	// First is the oldest event, if More is true.
+	First *Event `json:"first,omitempty"`
 	// Unfollowed says that the story leads to further messages, which are left out.
 	Unfollowed bool `json:"unfollowed,omitempty"`
 	// NotFound explains an answer without events.
@@ -45,7 +47,8 @@ type search struct {
 	found      []finding
 	bytes      int // their cost
 	more       bool
-	cutAt      int64 // with more, the time of the newest entry that is left out
+	first      finding // the oldest, also if it is left out
+	cutAt      int64   // with more, the time of the newest entry that is left out
 	unfollowed bool
 }
 
@@ -84,7 +87,8 @@ func (r Reader) Events(ctx context.Context, q Query) (Answer, error) {
 		s.unfollowed = s.unfollowed || pass == maxPasses-1 && known < len(s.followed)
 	}
 	s.prune()
-	if err := s.addProbableEnds(ctx, r); err != nil {
+	openEnds, err := s.addEnds(ctx, r, chains[:])
+	if err != nil {
 		return Answer{}, err
 	}
 	a := Answer{Events: s.events(), More: s.more, Unfollowed: s.unfollowed,
@@ -92,10 +96,14 @@ func (r Reader) Events(ctx context.Context, q Query) (Answer, error) {
 	if len(a.Events) == 0 {
 		a.NotFound = NotFound
 	}
+	if s.more {
+		a.First = new(s.first.event())
+	}
 	for _, id := range s.followed {
 		a.Followed = append(a.Followed, trace.IDText(id))
 	}
 	c := &a.Coverage
+	c.OpenEnds = openEnds
 	c.LossesFrom, c.NonpersistentLossesFrom, c.Restricted = chains[losses].start(), chains[volatileLosses].start(), q.Sees != nil
 	complete := cmp.Or(c.From, c.To)
 	if slices.ContainsFunc(chains[:routine], func(one chain) bool { return one.begun && one.start().Before(complete) }) {
@@ -150,6 +158,9 @@ func (s *search) visit(e *entry) {
 }
 
 func (s *search) add(f finding) {
+	if len(s.found) == 0 || f.time < s.first.time {
+		s.first = f
+	}
 	if s.more && f.time < s.cutAt {
 		return
 	}
