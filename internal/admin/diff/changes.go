@@ -30,7 +30,7 @@ type history struct {
 	reset         map[string]bool // attributes that a REPLACE changed without naming them
 	deleted       bool            // the original object, at some point
 	messages      int
-	namedUser     bool // a command gave SUBUSER
+	namedUser     bool // a command gave SUBUSER, or inherited it
 	Mention            // only on a new queue manager
 
 	definedAt Place           // the last command other than ALTER
@@ -56,7 +56,8 @@ func (t *trial) historyOf(key objectKey, initial *objdef.Def) *history {
 func (t *trial) follow(change executor.Transition, c *attr.Command, place Place) {
 	h := t.historyOf(objectKey{change.Key, change.Group}, change.Old)
 	h.place = cmp.Or(h.place, place)
-	h.namedUser = h.namedUser || c.Has("SUBUSER")
+	inherited := t.inheritedUser(change, c)
+	h.namedUser = h.namedUser || c.Has("SUBUSER") || inherited != ""
 	if c.Verb == "ALTER" {
 		h.alters = append(h.alters, placedCommand{c, place})
 	} else {
@@ -64,6 +65,7 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 	}
 	if t.declarations != nil && !t.builtIn {
 		h.Mention.add(c, change)
+		h.subUser = cmp.Or(inherited, h.subUser)
 	}
 	h.after = change.New
 	h.messages += change.Messages
@@ -81,6 +83,18 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 			h.place, h.reset[a.Name] = place, replaces && a.Define == attr.Yes && !c.Has(a.Name)
 		}
 	}
+}
+
+// inheritedUser returns the SUBUSER that a DEFINE has taken from LIKE or from SYSTEM.DEFAULT.SUB. It returns "" for the command's own
+// user, who depends on the caller and not on the scripts.
+func (t *trial) inheritedUser(change executor.Transition, c *attr.Command) string {
+	if c.Verb != "DEFINE" || change.New == nil || change.New.Kind != "SUB" || c.Has("SUBUSER") {
+		return ""
+	}
+	if user := change.New.Get("SUBUSER"); user != t.id.User {
+		return user
+	}
+	return ""
 }
 
 // changes lists the objects that end up different.

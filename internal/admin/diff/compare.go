@@ -39,6 +39,7 @@ type Object struct {
 type Mention struct {
 	Whole    bool // they define, set or delete it, and do not only alter it
 	commands []*attr.Command
+	subUser  string // the SUBUSER that their DEFINE has inherited, which counts as named
 }
 
 // Operation is a command that changes no definition.
@@ -49,7 +50,7 @@ type Operation struct {
 
 func (m *Mention) add(c *attr.Command, change executor.Transition) {
 	if change.New == nil || c.Verb == "DEFINE" || c.Verb == "SET" {
-		m.Whole, m.commands = true, nil
+		m.Whole, m.commands, m.subUser = true, nil, ""
 	}
 	m.commands = append(m.commands, c)
 }
@@ -63,6 +64,9 @@ func (m *Mention) Named(keyword string) (string, bool) {
 		if c.Has(keyword) {
 			return c.Peek(keyword), true
 		}
+	}
+	if keyword == "SUBUSER" && m.subUser != "" {
+		return m.subUser, true
 	}
 	return "", false
 }

@@ -125,7 +125,7 @@ func (x *Request) maySub(d, old *objdef.Def, topic string) *attr.Reply {
 			return r
 		}
 	}
-	user := x.subUser(old)
+	user := x.subUser(d, old)
 	same := old != nil && user == old.Get("SUBUSER")
 	for _, k := range []string{"DEST", "DESTQMGR", "DESTCLAS"} {
 		same = same && d.Get(k) == old.Get(k)
@@ -196,11 +196,10 @@ func setsIdentity(d, old *objdef.Def, same bool) bool {
 	return false
 }
 
-// subUser returns SUBUSER: the one that the command gives, else the present one, else the command's user.
-func (x *Request) subUser(old *objdef.Def) string {
-	v, given := x.c.Get("SUBUSER")
-	switch {
-	case given && !objdef.Blank(v):
+// subUser returns SUBUSER: the one that the command gives or inherits, else the present one, else the command's user.
+func (x *Request) subUser(d, old *objdef.Def) string {
+	switch v := d.Get("SUBUSER"); {
+	case !objdef.Blank(v):
 		return v
 	case old != nil:
 		return old.Get("SUBUSER")
