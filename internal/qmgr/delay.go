@@ -23,10 +23,10 @@ func (c *Conn) PutAt(n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte, due int64)
 }
 
 func (c *Conn) putLater(op string, n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte, dueAt func(now int64) (int64, error)) (err error) {
-	if err := c.beginPut(op, ""); err != nil {
+	if err := c.beginGated(op, ""); err != nil {
 		return err
 	}
-	defer c.endPut()
+	defer c.endGated()
 	h, err := c.handle(op, n)
 	if err != nil {
 		c.countAsync(nil, mqi.MQOT_Q, "", md, pmo, err)

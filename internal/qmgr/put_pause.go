@@ -16,16 +16,12 @@ func (m *Manager) NewPause() *putgate.Pause {
 	})
 }
 
-// beginPut is begin for a call that puts a message. It waits for the end of a pause. Unless it fails, the caller must call endPut.
-func (c *Conn) beginPut(op, object string) error {
+// beginGated is begin for a call that routes a message or resolves a name. It waits for the end of a pause. Unless it fails, the caller
+// must call endGated.
+func (c *Conn) beginGated(op, object string) error {
 	if err := c.begin(op, object); err != nil {
 		return err
 	}
-	return c.passGate(op, object)
-}
-
-// passGate waits for the end of a pause during a call that has begun. If it fails, it has ended the call. Otherwise endPut must.
-func (c *Conn) passGate(op, object string) error {
 	admitted := c.m.conns.puts.Enter(&c.atGate, c.broken)
 	if !admitted {
 		c.verb.Unlock()
@@ -34,8 +30,24 @@ func (c *Conn) passGate(op, object string) error {
 	return nil
 }
 
-// endPut ends the call. Gathered publications count as a put in progress until their copies have been made.
-func (c *Conn) endPut() {
+// retains reports whether a unit of work, which may be nil, has a retained publication.
+func (u *uow) retains() bool { return u != nil && len(u.retained) > 0 }
+
+// gateCommit waits for the end of a pause if the work retains a publication, because its commit makes the copies for newer subscriptions.
+// It fails if the connection breaks meanwhile. The caller's call has begun, and must end with endGated.
+func (c *Conn) gateCommit(op string, retains bool) error {
+	if !retains {
+		return nil
+	}
+	admitted := c.m.conns.puts.Enter(&c.atGate, c.broken)
+	if !admitted {
+		return mqi.E(op, c.m.opt.Name, c.end)
+	}
+	return nil
+}
+
+// endGated ends a call that may have passed the gate. Gathered publications count as a put in progress until their copies have been made.
+func (c *Conn) endGated() {
 	if len(c.gather.list) == 0 {
 		c.m.conns.puts.Leave(&c.atGate)
 	}

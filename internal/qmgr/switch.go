@@ -10,8 +10,8 @@ import (
 
 // A switch changes topic objects and subscriptions in one transaction. Puts pause from just before the topic tree changes until the
 // transaction is durable, or has been taken back. So each publication meets the old definitions or the new ones, and a switch that fails
-// or is killed has routed no publication. The queue manager's own messages do not pause; for them, the subscriptions trade places under
-// one lock of the tree.
+// or is killed has routed no publication. The queue manager's own messages, and a commit by RESOLVE INDOUBT, do not pause; for them, the
+// subscriptions trade places under one lock of the tree.
 
 // Replacement is what a switch does to one topic object or subscription.
 type Replacement struct {
@@ -243,14 +243,23 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 	if err != nil {
 		return w.coming[refused], subError(w.coming[refused].Def.Name, pubsubRC(err), err)
 	}
+	replaced := make([]*pubsub.Sub, len(entries))
 	for i, r := range w.coming {
 		startOf(entries[i]).entered(upTo)
-		w.endStartWithChange(entries[i])
-		replaced := r.Object.sub.Swap(entries[i])
-		w.change.OnAbort(func() { subs.retire(r.Object.sub.Swap(replaced)) })
-		w.change.OnCommit(func() { subs.retire(replaced) }) // after all announcements, so that a pattern in both sets keeps its proxies
+		replaced[i] = r.Object.sub.Swap(entries[i])
 	}
-	w.change.OnAbort(func() { subs.tree.Revert(old, entries) })
+	w.endStartWithChange(entries...)
+	w.change.OnAbort(func() {
+		subs.tree.Revert(old, entries)
+		for i, r := range w.coming {
+			subs.retire(r.Object.sub.Swap(replaced[i]))
+		}
+	})
+	w.change.OnCommit(func() { // after all announcements, so that a pattern in both sets keeps its proxies
+		for _, s := range replaced {
+			subs.retire(s)
+		}
+	})
 	for i, r := range w.coming {
 		if overtaken {
 			w.change.Amend(r.Object, r.Def)

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -53,4 +54,65 @@ func TestSwitchedSubscriptionIsStillLateAfterARestart(t *testing.T) {
 		r.switchSub("S", "fx/#")
 	})
 	r.wantMessages("S", "1")
+}
+
+// A commit makes the copies of its retained publications for newer subscriptions, so it must not meet those of a switch that may fail.
+func TestEveryCommitOfARetainedPublicationWaitsForThePause(t *testing.T) {
+	inBranch := func(t *testing.T, c *Conn, put func()) {
+		wantXA(t, c.XAOpen(bg, ""), XAOK)
+		wantXA(t, c.XAStart(bg, xid("1"), TMNoFlags), XAOK)
+		put()
+		wantXA(t, c.XAEnd(bg, xid("1"), TMSuccess), XAOK)
+	}
+	for name, prepare := range map[string]func(t *testing.T, c *Conn, put func()) (commit func() bool){
+		"MQCMIT": func(_ *testing.T, c *Conn, put func()) func() bool {
+			put()
+			return func() bool { return c.Commit(bg) == nil }
+		},
+		"MQDISC": func(_ *testing.T, c *Conn, put func()) func() bool {
+			put()
+			return func() bool { return c.Disconnect(bg) == nil }
+		},
+		"up to a mark": func(_ *testing.T, c *Conn, put func()) func() bool {
+			put()
+			return func() bool { return c.CommitTo(bg, c.Mark()) == nil }
+		},
+		"detached": func(t *testing.T, c *Conn, put func()) func() bool {
+			put()
+			unit, err := c.Detach()
+			wantRC(t, err, 0)
+			return func() bool { return c.CommitDetached(unit) == nil }
+		},
+		"XA in one phase": func(t *testing.T, c *Conn, put func()) func() bool {
+			inBranch(t, c, put)
+			return func() bool { return c.XACommit(bg, xid("1"), TMOnePhase) == XAOK }
+		},
+		"XA in two phases": func(t *testing.T, c *Conn, put func()) func() bool {
+			inBranch(t, c, put)
+			wantXA(t, c.XAPrepare(bg, xid("1")), XAOK)
+			return func() bool { return c.XACommit(bg, xid("1"), TMNoFlags) == XAOK }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, started)
+				r.subscriber("S", "fx/#", "", "")
+				c := r.connectAs("app")
+				commit := prepare(t, c, func() { wantRC(t, tryPub(c, "fx/1", "1", retainInWork, persistent), 0) })
+				pause := r.m.NewPause()
+				wantRC(t, pause.Begin(bg), 0)
+				committed := make(chan bool, 1)
+				go func() { committed <- commit() }()
+				synctest.Wait()
+				if len(committed) > 0 {
+					t.Error("the commit has ended during the pause")
+				}
+				pause.End()
+				if !<-committed {
+					t.Error("the commit has failed")
+				}
+				r.wantMessages("S", "1")
+			})
+		})
+	}
 }

@@ -170,11 +170,24 @@ func (c *Conn) endDetached(op string, units []*Detached, end func(*uow) error) e
 	if err := c.begin(op, c.m.opt.Name); err != nil {
 		return err
 	}
-	defer c.verb.Unlock()
+	defer c.endGated()
+	if err := c.gateCommit(op, op == "MQCMIT" && c.anyRetains(units)); err != nil {
+		return err
+	}
 	if !c.ownsDetached(units) {
 		return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
 	return end(mergeDetached(units))
+}
+
+// anyRetains reports whether one of the units is open on this connection, and has a retained publication.
+func (c *Conn) anyRetains(units []*Detached) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(units, func(d *Detached) bool {
+		_, open := c.detached.open[d]
+		return open && d.unit.retains()
+	})
 }
 
 func (c *Conn) ownsDetached(units []*Detached) bool {
