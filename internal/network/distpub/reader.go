@@ -28,6 +28,7 @@ type doubt struct {
 	error
 	reason mqi.RC
 	data   []byte
+	qmgr   string // where a retry sends the dead letter; blank for this queue manager
 }
 
 // judged is an error whose handler has decided whether to retry.
@@ -251,7 +252,7 @@ func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) err
 // deadLetterCopy does not let an unusable dead-letter queue hold up the message's other receivers.
 func (r *reader) deadLetterCopy(m *message, d doubt) error {
 	u := r.undelivered(m, d.reason)
-	u.Data, u.Stake = d.data, mover.BlocksQueue
+	u.Data, u.To.QMgr, u.Stake = d.data, d.qmgr, mover.BlocksQueue
 	switch o, failure := mover.DeadLetter(r.in.conn, u); {
 	case failure == nil:
 		r.counters.deadLetters.Add(1)

@@ -18,6 +18,7 @@ const (
 	Deliver          Action = iota
 	DiscardRedundant        // no subscriber depends on this copy, unless a Note says so
 	DeadLetter              // no retry can help
+	Withhold                // it cannot cross a new relation in its epoch: dead-letter a copy that has the present one
 	Retry
 )
 
@@ -84,6 +85,9 @@ func (v *View) admitFromHierarchy(p Publication) Decision {
 		d := Decision{Action: DiscardRedundant}
 		if isNeighbor && !p.Header.Spare && v.State.Owner(epoch) == "" {
 			d.Notes = []Note{{Kind: Unowned, QMgr: sender}}
+			if p.Persistent && !wasHere && v.State.Owner(v.State.Epoch) == sender {
+				d.Action = Withhold
+			}
 		}
 		return d
 

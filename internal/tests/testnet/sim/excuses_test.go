@@ -58,9 +58,10 @@ var excuses = []excuse{
 		func(v violation) bool {
 			return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
 		}},
-	{"join-after-move", "A subtree that joins exchanges no publications whose publisher has not heard of an earlier change of parent",
+	{"join-after-move", "Publications whose publisher has not heard of an earlier change of parent are dead-lettered at a subtree that joins",
 		func(v violation) bool {
-			return v.isLostPublication() && v.withheldAfterAJoin()
+			visible := v.isLostPublication() && (v.message.deadLettered || !v.message.persistent)
+			return visible && v.withheldAfterAJoin() || v.isWithheldDeadLetter()
 		}},
 	{"child-left", "Publications do not pass between a hierarchy and a child that has left it", func(v violation) bool {
 		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.latestEpoch()).exist()

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // A log entry can only narrow an excuse. The cause must be in the plan.
@@ -71,4 +73,10 @@ func (v violation) withheldAfterAJoin() bool {
 	return v.w.loggedIn(v.message.period, unownedEpoch).separating(v).where(func(d *disturbance) bool {
 		return !d.began.Before(v.message.sent) && v.inTransit(join).on(d.node).exist() && departures.begunBy(d.began).exist()
 	}).exist()
+}
+
+// isWithheldDeadLetter reports whether the top of a subtree that has joined has dead-lettered a publication that it withheld.
+func (v violation) isWithheldDeadLetter() bool {
+	return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) && v.w.loggedIn(v.period, unownedEpoch).on(v.node).exist() &&
+		v.inPeriod(join).on(v.node).exist() && v.w.between(0, v.period, []string{leaveHierarchy, move}).exist()
 }
