@@ -29,15 +29,18 @@ func (t addressing) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	discard(resp)
-	return nil, &wrongQMgr{found: resp.Header.Get(QMgrHeader), wanted: t.qmgr, laterPiece: strings.HasPrefix(req.URL.Path, piecewise.Path)}
+	laterPiece := strings.HasPrefix(req.URL.Path, piecewise.Path) || piecewise.Repeated(req)
+	return nil, &wrongQMgr{found: resp.Header.Get(QMgrHeader), wanted: t.qmgr, laterPiece: laterPiece}
 }
 
 // wrongQMgr is the error for a request that has reached another queue manager.
 type wrongQMgr struct {
 	found, wanted string
-	laterPiece    bool // the beginning of the request has reached the right one
+	laterPiece    bool // the beginning of the request may have reached the right one
 }
 
 func (e *wrongQMgr) Error() string {
 	return fmt.Sprintf("it is queue manager %.48q, not %s", e.found, e.wanted)
 }
+
+func (e *wrongQMgr) Unwrap() error { return piecewise.ErrMisrouted }

@@ -28,6 +28,8 @@ const (
 	// loginAfter is how many requests carry the password before the client logs in. A short command thus leaves no login behind.
 	loginAfter = 3
 
+	greetingAttempts = 3
+
 	greetingPath = "/healthz"
 	// LoginPath describes the caller, and exchanges a password for a cookie.
 	LoginPath = "/ibmmq/rest/v3/login"
@@ -45,8 +47,9 @@ type Server struct {
 type link struct {
 	Server
 
-	greeted  atomic.Bool // the server has passed Greet since the last failure
-	inPieces atomic.Bool // it has accepted piecewise.Offer
+	greeted  atomic.Bool            // the server has passed Greet since the last failure
+	inPieces atomic.Bool            // it has accepted piecewise.Offer
+	run      atomic.Pointer[string] // for piecewise.Transport; set by the greeting
 	checks   atomic.Int32
 	cookies  atomic.Pointer[[]*http.Cookie] // of the login
 	rejected atomic.Pointer[Refusal]        // the password is wrong; another attempt could lock the account
@@ -56,21 +59,41 @@ type link struct {
 func NewHTTPS(s Server) *Client { return newHTTPS(s, SilenceLimit) }
 
 func newHTTPS(s Server, silence time.Duration) *Client {
-	dialer := net.Dialer{Timeout: connectTimeout}
-	return &Client{link: &link{Server: s}, http: http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: addressing{qmgr: s.QMgr, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS,
-			TLSHandshakeTimeout: connectTimeout,
-			IdleConnTimeout:     idleTimeout, MaxIdleConnsPerHost: piecewise.Connections,
-			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := dialer.DialContext(ctx, network, address)
-				if err != nil {
-					return nil, err
-				}
-				w := watch(conn)
-				LimitSilence(conn.(*net.TCPConn), silence, w.timeOut)
-				return w, nil
-			}}}}}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		w := watch(conn)
+		LimitSilence(conn.(*net.TCPConn), silence, w.timeOut)
+		return w, nil
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: s.TLS, TLSHandshakeTimeout: connectTimeout,
+		IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: piecewise.Connections, DialContext: dial}
+	if proxy := s.proxy(); proxy != nil && proxy.Scheme == "https" {
+		// net/http uses DialTLSContext for the proxy, and TLSClientConfig for the server behind it.
+		transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return secureProxy(ctx, conn, proxy.Hostname())
+		}
+	}
+	return &Client{link: &link{Server: s}, http: http.Client{Transport: addressing{qmgr: s.QMgr, Transport: transport},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+}
+
+// secureProxy verifies a proxy with the system's roots. The context's trust and client certificate are for the queue manager alone.
+func secureProxy(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	secure := tls.Client(conn, &tls.Config{ServerName: host})
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // Remote reports whether the client uses an HTTPS port.
@@ -94,13 +117,23 @@ func (e *LinkError) Error() string {
 
 func (s Server) describe() string {
 	text := s.Label + " at " + s.URL
-	if req, err := http.NewRequest(http.MethodGet, s.URL, nil); err == nil {
-		if proxy, _ := http.ProxyFromEnvironment(req); proxy != nil { // an invalid one is reported by the request
-			text += " through the proxy " + proxy.Host + " (HTTPS_PROXY)"
-		}
+	if proxy := s.proxy(); proxy != nil {
+		text += " through the proxy " + proxy.Host + " (HTTPS_PROXY)"
 	}
 	return text
 }
+
+// proxy returns the proxy that the environment names for the server, or nil.
+func (s Server) proxy() *url.URL {
+	req, err := http.NewRequest(http.MethodGet, s.URL, nil)
+	if err != nil {
+		return nil
+	}
+	proxy, _ := http.ProxyFromEnvironment(req) // an invalid one is reported by the request
+	return proxy
+}
+
+var errClosedByPeer = errors.New("the other end closed it")
 
 // failure describes an error of the transport, unless the caller has cancelled the request.
 func (l *link) failure(ctx context.Context, cause error, outcome string) error {
@@ -114,7 +147,7 @@ func (l *link) failure(ctx context.Context, cause error, outcome string) error {
 	if ctx.Err() != nil {
 		cause = errors.New("no reply arrived in time")
 	} else if ClosedByPeer(cause) {
-		cause = errors.New("the other end closed it")
+		cause = errClosedByPeer
 	} else if op, ok := errors.AsType[*net.OpError](cause); ok && op.Op == "remote error" && outcome == "" { // a TLS alert
 		cause = fmt.Errorf("%w (check that this is the HTTPS port and not a listener, and that it trusts any client certificate)", cause)
 	}
@@ -145,7 +178,18 @@ func (c *Client) Greet(ctx context.Context) (qmgr string, err error) {
 }
 
 // offerPieces gets a path without credentials, and notes whether the server takes requests in pieces.
+// It tries again if the request was dropped, as it can be while a gateway reloads.
 func (c *Client) offerPieces(ctx context.Context, path string) (reply []byte, err error) {
+	for range greetingAttempts {
+		reply, err = c.offerPiecesOnce(ctx, path)
+		if !wasDropped(err) {
+			break
+		}
+	}
+	return reply, err
+}
+
+func (c *Client) offerPiecesOnce(ctx context.Context, path string) (reply []byte, err error) {
 	req, err := newRequest(ctx, c.link.URL, Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return nil, err
@@ -156,8 +200,15 @@ func (c *Client) offerPieces(ctx context.Context, path string) (reply []byte, er
 		return nil, err
 	}
 	defer resp.Body.Close()
+	c.link.run.Store(new(piecewise.RunOf(resp)))
 	c.link.inPieces.Store(resp.Header.Get(piecewise.Header) != "")
 	return io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
+}
+
+// wasDropped reports whether a connection was closed, or a gateway has lost the server.
+func wasDropped(err error) bool {
+	link, ok := errors.AsType[*LinkError](err)
+	return ok && (link.Cause == errClosedByPeer || errors.As(link.Cause, new(piecewise.GatewayError)))
 }
 
 // doHTTPS sends a request with the cookie of a login, or else with the password.
@@ -266,13 +317,16 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 	ctx := httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	client, inPieces := c.http, c.link.inPieces.Load() && req.Header.Get(piecewise.Header) == ""
 	req = req.WithContext(ctx)
+	var run string
 	if inPieces {
-		client.Transport = piecewise.Transport{Base: client.Transport, Clock: clock.Real()}
+		run = *c.link.run.Load()
+		client.Transport = piecewise.Transport{Base: client.Transport, Clock: clock.Real(), Run: run}
 	} else {
 		req = streamed(req)
 	}
 	resp, err := client.Do(req)
-	if wrong, ok := errors.AsType[*wrongQMgr](err); ok && !wrong.laterPiece || err != nil && !connected.Load() {
+	wrong, misrouted := errors.AsType[*wrongQMgr](err)
+	if misrouted && !wrong.laterPiece || errors.As(err, new(*piecewise.RefusedError)) || err != nil && !connected.Load() {
 		outcome = ""
 	}
 	if err != nil {
@@ -282,7 +336,10 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 		resp.Body.Close()
 		return nil, c.link.failure(ctx, fmt.Errorf("it redirects to %.200q, and redirects are not followed", resp.Header.Get("Location")), "")
 	}
-	if fromGateway(resp) && (outcome != "" || resp.StatusCode >= http.StatusBadGateway) { // it may hide the greeting and the login
+	if latest := piecewise.RunOf(resp); latest != "" && latest != run {
+		c.link.run.Store(&latest)
+	}
+	if fromGateway(resp, run != "") && (outcome != "" || resp.StatusCode >= http.StatusBadGateway) { // it may hide the greeting and the login
 		resp.Body.Close()
 		if inPieces && resp.StatusCode < http.StatusInternalServerError {
 			outcome = ""
@@ -293,13 +350,15 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 	return resp, nil
 }
 
-// fromGateway reports whether a reverse proxy has refused a request or lost the queue manager, whose own errors are JSON.
-func fromGateway(resp *http.Response) bool {
+// fromGateway reports whether a reverse proxy has refused a request or lost the queue manager. marked says that the queue manager marks
+// its replies. Release 0.10.0 does not, but its errors are JSON.
+func fromGateway(resp *http.Response, marked bool) bool {
 	switch resp.StatusCode {
 	case http.StatusUnauthorized, http.StatusRequestHeaderFieldsTooLarge: // a refused login either way; net/http's own refusal
 		return false
 	}
-	return resp.StatusCode >= http.StatusBadRequest && !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
+	return resp.StatusCode >= http.StatusBadRequest && piecewise.RunOf(resp) == "" &&
+		(marked || !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json"))
 }
 
 // linkBody describes the errors of a reply's body.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,13 +16,15 @@ import (
 
 var (
 	errBrokenOff = errors.New("the client has gone")
+	errOutOfTurn = errors.New("the piece is out of turn")
 	errLostPiece = errors.New("a piece of the request was lost, repeated or changed")
 )
 
 type callKey struct{}
 
 // Admit says that the sender of a request has logged in as a user. Only then may a call outlast its opening request. It reports
-// false if that user has MaxUserCalls already. Like Bulk, it does nothing for a request that is not in pieces.
+// false if that user has MaxUserCalls already, or if the call has ended; the handler must then change nothing.
+// Like Bulk, it does nothing for a request that is not in pieces.
 func Admit(r *http.Request, user string) bool {
 	c, ok := r.Context().Value(callKey{}).(*call)
 	if !ok {
@@ -43,9 +46,11 @@ func Bulk(r *http.Request) {
 type call struct {
 	id      string
 	server  *Server
+	repeats bool    // its pieces can be repeated
 	user    *string // to whom the call is charged; the server's lock guards it
 	lease   clock.Timer
 	watched bool            // the client has sent a watch; the server's lock guards it
+	watches int             // the watches and openings in progress; likewise
 	ctx     context.Context // of the handler
 	cancel  context.CancelFunc
 	header  http.Header // the handler's own
@@ -64,6 +69,8 @@ type call struct {
 
 	begun    bool // the handler has set the status
 	next     piece
+	taken    int       // the number of next
+	latest   *numbered // the piece before it
 	out      []byte
 	outLimit int
 	flushed  bool // the next piece should not wait for more
@@ -185,13 +192,13 @@ func (c *call) SetReadDeadline(t time.Time) error {
 
 func (c *call) EnableFullDuplex() error { return nil }
 
-// enter reports false if the path has a request already.
+// enter reports false if the path has a request already, unless that may be a repetition.
 func (c *call) enter(path string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.busy[path]
 	c.busy[path] = true
-	return !was
+	return !was || c.repeats
 }
 
 func (c *call) leave(path string) {
@@ -203,49 +210,78 @@ func (c *call) leave(path string) {
 // due reports whether the next piece cannot grow. The caller holds mu.
 func (c *call) due() bool { return c.next.Last || c.broken || len(c.out) >= c.outLimit }
 
-// firstPiece answers the opening request.
-func (c *call) firstPiece(ctx context.Context) (piece, []byte) {
+// firstPiece answers the opening request. It returns nil if ctx has ended, or the client has had that piece.
+func (c *call) firstPiece(ctx context.Context) *numbered {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.await(ctx, 0, func() bool { return c.due() || c.starved || c.admitted })
-	c.await(ctx, holdTime, func() bool { return c.due() || c.starved || c.flushed })
-	c.await(ctx, lingerTime, func() bool { return c.due() || c.starved })
-	c.broken = c.broken || !c.admitted
-	return c.take()
-}
-
-func (c *call) nextPiece(ctx context.Context) (piece, []byte) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.await(ctx, holdTime, func() bool { return c.due() || c.flushed })
-	return c.take()
-}
-
-// take removes the next piece. The caller holds mu.
-func (c *call) take() (piece, []byte) {
-	p, data := c.next, c.out
-	p.Length = len(data)
-	if c.broken && !p.Last {
-		p.Last, p.Aborted = true, true
+	ready := func() bool { return c.due() || c.starved || c.taken > 0 }
+	c.await(ctx, 0, func() bool { return ready() || c.admitted })
+	c.await(ctx, holdTime, func() bool { return ready() || c.flushed })
+	c.await(ctx, lingerTime, ready)
+	if ctx.Err() != nil {
+		return nil
 	}
-	c.next.Status, c.next.Header, c.next.Offset = 0, nil, p.Offset+int64(p.Length)
-	c.out, c.flushed = nil, false
-	c.changed.Broadcast()
-	return p, data
+	c.broken = c.broken || !c.admitted
+	return c.take(0)
 }
 
-// accept adds a piece to the body, unless the handler leaves no room for it in time. It returns the length of the body so far.
-func (c *call) accept(ctx context.Context, claimedRange string, data []byte, last bool) (int64, error) {
+// nextPiece returns the piece with a number, or nil if that is out of turn. A call that repeats nothing gets the next one.
+func (c *call) nextPiece(ctx context.Context, number int) *numbered {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	end := c.received + int64(len(data))
-	if claimedRange != rangeOf(c.received, len(data)) || c.inEnded || c.length >= 0 && (end > c.length || last && end < c.length) {
+	if !c.repeats {
+		number = c.taken
+	}
+	c.await(ctx, holdTime, func() bool { return c.due() || c.flushed || c.taken != number })
+	return c.take(number)
+}
+
+// take returns the next piece or the latest one again, or nil if the number is that of neither. The caller holds mu.
+func (c *call) take(number int) *numbered {
+	if number == c.taken {
+		p := &numbered{c.next, number, c.out}
+		p.Length = len(p.data)
+		if c.broken && !p.Last {
+			p.Last, p.Aborted = true, true
+		}
+		c.next.Status, c.next.Header, c.next.Offset = 0, nil, p.Offset+int64(p.Length)
+		c.out, c.flushed, c.latest, c.taken = nil, false, p, number+1
+		c.changed.Broadcast()
+	}
+	if c.latest == nil || c.latest.number != number {
+		return nil
+	}
+	return c.latest
+}
+
+// lastPiece returns nil unless the last piece has been taken.
+func (c *call) lastPiece() *numbered {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.latest == nil || !c.latest.Last {
+		return nil
+	}
+	return c.latest
+}
+
+// accept adds the new bytes of a piece to the body, unless the handler leaves no room for them in time.
+// It returns the length of the body so far.
+func (c *call) accept(ctx context.Context, claimedRange string, data []byte, last bool) (int64, error) {
+	from, _, _ := strings.Cut(claimedRange, "-")
+	start, _ := strconv.ParseInt(from, 10, 64) // the range is compared below
+	end := start + int64(len(data))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case claimedRange != rangeOf(start, len(data)), start > c.received,
+		!c.repeats && (start < c.received || c.inEnded),
+		c.length >= 0 && (end > c.length || last && end < c.length):
 		return 0, errLostPiece
 	}
-	hasRoom := func() bool { return len(c.in) < pieceSize || len(data) == 0 }
+	hasRoom := func() bool { return len(c.in) < pieceSize || end <= c.received }
 	c.await(ctx, holdTime, func() bool { return hasRoom() || c.broken })
-	if hasRoom() && !c.broken {
-		c.in, c.received, c.inEnded = append(c.in, data...), end, last
+	if hasRoom() && !c.broken && !c.inEnded && end >= c.received {
+		c.in, c.received, c.inEnded = append(c.in, data[c.received-start:]...), end, last
 		c.changed.Broadcast()
 	}
 	return c.received, nil

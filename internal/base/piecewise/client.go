@@ -12,7 +12,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
@@ -35,10 +37,17 @@ func (e GatewayError) Error() string {
 	return text
 }
 
+// RefusedError is the server's reason for not starting a call.
+type RefusedError struct{ Reason string }
+
+func (e *RefusedError) Error() string { return e.Reason }
+
 // Transport sends each request in pieces. Use it only for a server that has answered Offer.
 type Transport struct {
 	Base  http.RoundTripper
 	Clock clock.Clock
+	// Run is RunOf the server's latest reply. If it is blank, no piece is repeated.
+	Run string
 }
 
 // Connections is how many of them one request uses.
@@ -46,7 +55,7 @@ const Connections = 3
 
 // RoundTrip implements http.RoundTripper.
 func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	c := &caller{base: t.Base, req: req, trailer: http.Header{}, pieces: make(chan arrival), sent: make(chan struct{})}
+	c := &caller{base: t.Base, run: t.Run, req: req, trailer: http.Header{}, pieces: make(chan arrival), sent: make(chan struct{})}
 	c.init(t.Clock)
 	c.ctx, c.fail = context.WithCancelCause(req.Context())
 	resp, err := c.open()
@@ -61,6 +70,7 @@ type caller struct {
 	base    http.RoundTripper
 	req     *http.Request
 	id      string
+	run     string          // see Transport
 	ctx     context.Context // its cause is the first failure
 	fail    context.CancelCauseFunc
 	lanes   sync.WaitGroup
@@ -71,6 +81,7 @@ type caller struct {
 	inputErr error         // io.EOF at the end of the body
 	sent     chan struct{} // closed when nothing more will be sent
 	over     bool          // the last piece has arrived
+	heard    time.Time     // when a request of the call last succeeded
 
 	pieces  chan arrival
 	current arrival // the unread rest of a piece
@@ -83,24 +94,23 @@ type arrival struct {
 }
 
 func (c *caller) open() (*http.Response, error) {
-	opening, whole := c.opening()
-	resp, err := c.exchange(opening)
-	if err != nil {
-		return nil, err
-	}
-	if resp.Header.Get(pieceHeader) == "" { // complete, or refused by a gateway
-		return resp, nil
-	}
-	var first piece
-	_ = json.Unmarshal([]byte(resp.Header.Get(pieceHeader)), &first) // readArrival reports damage
-	c.id, c.over = first.ID, first.Last
-	if c.id != "" && !c.over { // before the piece's data, which can be slow or fail
-		c.lanes.Go(c.watch)
-	}
-	c.current, err = readArrival(resp, 0)
-	if err != nil {
+	opening, data, whole := c.opening()
+	var complete *http.Response
+	var run string
+	err := c.deliver(opening, data, func(resp *http.Response) (err error) {
+		run = RunOf(resp)
+		if resp.Header.Get(pieceHeader) != "" {
+			return c.readFirst(resp)
+		}
+		complete = resp
+		return c.readComplete(resp)
+	})
+	switch {
+	case err != nil:
 		close(c.sent)
 		return nil, err
+	case c.id == "":
+		return complete, nil
 	}
 	if whole || c.over {
 		close(c.sent)
@@ -116,50 +126,59 @@ func (c *caller) open() (*http.Response, error) {
 			return nil, err
 		}
 	}
-	return c.response()
+	return c.response(run)
 }
 
-// opening returns the first request, which has the body if that is short and at hand.
-func (c *caller) opening() (_ *http.Request, whole bool) {
-	if c.req.Body == nil {
-		c.inputErr = io.EOF
-	} else {
-		go c.readInput()
-	}
-	limit := gatherTime
-	if c.req.GetBody != nil { // it is in memory
-		limit = 0
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.await(c.ctx, limit, func() bool { return c.inputErr != nil || len(c.unsent) > wholeSize })
-	r := c.req.Clone(c.req.Context())
-	r.Body, r.GetBody, r.ContentLength, r.Close = nil, nil, 0, false
-	if c.inputErr != io.EOF || len(c.unsent) > wholeSize {
-		length := c.req.ContentLength
-		if length == 0 { // with a body, net/http takes that for unknown
-			length = -1
+// readFirst reads the first piece of a reply, and begins to watch the call.
+func (c *caller) readFirst(resp *http.Response) (err error) {
+	var first piece
+	_ = json.Unmarshal([]byte(resp.Header.Get(pieceHeader)), &first) // readArrival reports damage
+	if c.id == "" && first.ID != "" {
+		c.id, c.over = first.ID, first.Last
+		if !first.Last { // before the piece's data, which can be slow or fail
+			c.lanes.Go(c.watch)
 		}
-		r.Header.Set(Header, openParts)
-		r.Header.Set(lengthHeader, strconv.FormatInt(length, 10))
-		return r, false
 	}
-	r.Header.Set(Header, openWhole)
-	setBody(r, c.unsent)
-	return r, true
+	c.current, err = readArrival(resp, 0)
+	if err == nil && c.id == "" {
+		return errDamaged
+	}
+	return err
 }
 
-func setBody(r *http.Request, data []byte) {
-	if len(data) > 0 {
-		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil }
-		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(data)), int64(len(data))
+// readComplete checks a reply to the opening that is not a piece. It is the handler's whole reply, or a refusal.
+func (c *caller) readComplete(resp *http.Response) error {
+	if c.run == "" {
+		return nil
 	}
+	body := resp.Body
+	if RunOf(resp) == "" {
+		if resp.StatusCode < http.StatusInternalServerError && !Repeated(resp.Request) {
+			return nil // the gateway has passed nothing on
+		}
+		body.Close()
+		return GatewayError(resp.StatusCode)
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body) // now, while the request can be repeated
+	switch {
+	case err != nil:
+		return err
+	case resp.Header.Get(Header) != refused && c.id == "":
+		resp.Body = io.NopCloser(bytes.NewReader(data))
+		return nil
+	case resp.StatusCode == http.StatusGone, c.id != "":
+		return errGone
+	}
+	return &RefusedError{strings.TrimSpace(string(data))}
 }
 
-func (c *caller) response() (*http.Response, error) {
+func (c *caller) response(run string) (*http.Response, error) {
 	status := c.current.Status
-	resp := &http.Response{Status: fmt.Sprint(status, " ", http.StatusText(status)), StatusCode: status, Header: c.current.Header,
+	resp := &http.Response{Status: fmt.Sprint(status, " ", http.StatusText(status)), StatusCode: status, Header: http.Header{},
 		Body: c, ContentLength: -1, Trailer: c.trailer, Request: c.req}
+	maps.Copy(resp.Header, c.current.Header)
+	resp.Header.Set(runHeader, run)
 	if resp.Header.Get("Content-Encoding") != "gzip" { // which Base has asked for
 		return resp, nil
 	}
@@ -223,7 +242,7 @@ func (c *caller) Close() error {
 			ctx, cancel := context.WithCancel(context.WithoutCancel(c.ctx))
 			defer cancel()
 			defer c.clock.AfterFunc(goodbyeTime, cancel).Stop()
-			_, _ = c.tell(ctx, "close", nil, nil) // otherwise the lease ends the call
+			_ = c.tell(ctx, "close") // otherwise the lease ends the call
 		}
 		c.fail(errClosed)
 		c.lanes.Wait()
@@ -263,21 +282,22 @@ func (c *caller) send() {
 		if last {
 			query.Set("last", "yes")
 		}
-		reply, err := c.tell(c.ctx, "send", query, data)
+		var accepted int64 // less than all if the handler is busy
+		err := c.follow(c.ctx, "send", query, data, func(resp *http.Response) error {
+			received, err := strconv.ParseInt(resp.Header.Get(receivedHeader), 10, 64)
+			accepted = received - offset
+			if err != nil || accepted < 0 || accepted > int64(len(data)) {
+				return errDamaged
+			}
+			return nil
+		})
 		if err != nil {
 			c.failUnlessGone(err)
 			return
 		}
-		switch reply.Get(receivedHeader) {
-		case strconv.FormatInt(offset+int64(len(data)), 10):
-			offset += int64(len(data))
-			c.change(func() { c.unsent = c.unsent[len(data):] })
-			if last {
-				return
-			}
-		case strconv.FormatInt(offset, 10): // the handler is busy
-		default:
-			c.fail(errDamaged)
+		offset += accepted
+		c.change(func() { c.unsent = c.unsent[accepted:] })
+		if last && accepted == int64(len(data)) {
 			return
 		}
 	}
@@ -286,12 +306,12 @@ func (c *caller) send() {
 // receive fetches the reply, one piece ahead of its reader.
 func (c *caller) receive(offset int64) {
 	defer close(c.pieces)
-	for {
-		resp, err := c.follow(c.ctx, "receive", nil, nil)
+	for number := 1; ; number++ {
 		var next arrival
-		if err == nil {
+		err := c.follow(c.ctx, "receive", url.Values{"number": {strconv.Itoa(number)}}, nil, func(resp *http.Response) (err error) {
 			next, err = readArrival(resp, offset)
-		}
+			return err
+		})
 		if err != nil {
 			c.fail(err)
 			return
@@ -314,7 +334,7 @@ func (c *caller) receive(offset int64) {
 // watch keeps the call alive, also while nobody reads the reply.
 func (c *caller) watch() {
 	for {
-		if _, err := c.tell(c.ctx, "watch", nil, nil); err != nil {
+		if err := c.tell(c.ctx, "watch"); err != nil {
 			c.failUnlessGone(err)
 			return
 		}

@@ -4,8 +4,27 @@
 //
 // The client opens a call with the request's own method, path and credentials. A reply that is complete at once comes back as it is.
 // Otherwise the client gets a secret identifier, and keeps three kinds of request going below [Path]: send, receive and watch.
-// The server answers each within [holdTime]. Nothing is repeated after a failure: either end then breaks the call off, which the other
-// sees as it would a broken connection.
+// The server answers each within [holdTime]. If a call fails, either end breaks it off, which the other sees as a broken connection.
+//
+// # Repeating a piece
+//
+// Every request of a call may arrive twice, or lose its reply, without changing the result:
+//
+//   - The client chooses the call's identifier. An opening with a known identifier does not run the handler again, but gets the same reply.
+//     The server remembers a call for [keepTime] after its end.
+//   - A piece of the request names its range of bytes, and the server takes only the bytes that it lacks.
+//   - The pieces of the reply are numbered. The server keeps the latest one, until the client asks for the next.
+//   - A broken connection ends the call only if no watch follows within [graceTime].
+//
+// The client repeats a request after a broken connection, a damaged reply, a gateway's 5xx or [answerTime] of silence. It gives up after
+// [maxAttempts], or when the server has answered nothing for [silenceTime].
+//
+// Every reply of the server has [runHeader]. It tells the server's replies from a gateway's, says that the server can repeat pieces, and
+// changes whenever the server has lost its memory of calls, as at a restart. A repeated opening carries the value that the client knew
+// before the first attempt. If that is out of date, the server refuses to start the call, because it may have run already.
+//
+// Release 0.10.0 has no such header, and repeats nothing in either role. A repeatable opening looks to it like a piece of an unknown call,
+// which it refuses.
 //
 // [Server] holds the calls in progress. Package web serves them, and adminsock is their client.
 package piecewise
@@ -29,6 +48,13 @@ const (
 	openWhole = "whole" // opens a call, and has its whole body
 	openParts = "parts" // opens a call whose body follows. lengthHeader has its length, or -1
 	follows   = "next"  // belongs to the call in idHeader
+	refused   = "no"    // in a reply: it is not the handler's
+
+	runHeader    = "Qmgrd-Run"
+	againHeader  = "Qmgrd-Again"  // in a repeated request: the runHeader that the client knew
+	openHeader   = "Qmgrd-Open"   // openWhole or openParts: the request opens the call in idHeader, whose pieces can be repeated
+	queryHeader  = "Qmgrd-Query"  // the length of a long query, which begins the body of an opening
+	methodHeader = "Qmgrd-Method" // GET, if the opening is a POST only because of its long query
 
 	idHeader       = "Qmgrd-Call"
 	lengthHeader   = "Qmgrd-Length"
@@ -45,6 +71,8 @@ const (
 	bulkSize  = 4 << 20   // see Bulk
 
 	holdTime    = 10 * time.Second // the longest that the server keeps a request waiting
+	answerTime  = 12 * time.Second // the client repeats a short request whose reply has not begun
+	graceTime   = 3 * time.Second  // the server waits for a client whose connection has broken
 	silenceTime = 40 * time.Second // the client gives up on a request that makes no progress
 	leaseTime   = 45 * time.Second // the server gives up on a client that sends no request
 	watchTime   = 15 * time.Second // or no first watch, without which a broken connection goes unnoticed
@@ -65,6 +93,13 @@ type piece struct {
 	Last    bool        `json:"last,omitempty"`
 	Trailer http.Header `json:"trailer,omitempty"`
 	Aborted bool        `json:"aborted,omitempty"` // the last piece of an incomplete reply
+}
+
+// numbered is a piece of a reply with its data.
+type numbered struct {
+	piece
+	number int
+	data   []byte
 }
 
 // monitor guards the state of a call, and lets goroutines wait for it to change.

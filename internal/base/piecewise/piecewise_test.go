@@ -23,6 +23,7 @@ type gateway struct {
 	server   *Server
 	requests atomic.Int32
 	fault    func(n int32, r *http.Request) error // may be nil
+	old      bool                                 // the client repeats nothing
 }
 
 func (g *gateway) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -55,9 +56,23 @@ func newGateway(t *testing.T, handler http.HandlerFunc) *gateway {
 	return g
 }
 
+// transport returns the client of the gateway's server, which base reaches.
+func (g *gateway) transport(base http.RoundTripper) Transport {
+	if g.old {
+		return Transport{Base: base, Clock: clock.Real()}
+	}
+	g.server.mu.Lock()
+	defer g.server.mu.Unlock()
+	return Transport{Base: base, Clock: clock.Real(), Run: g.server.ended.run}
+}
+
 func (g *gateway) post(t *testing.T, body io.Reader) (reply []byte, trailer string, err error) {
+	return postThrough(t, g.transport(g), body)
+}
+
+func postThrough(t *testing.T, transport Transport, body io.Reader) (reply []byte, trailer string, err error) {
 	req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://qm/path", body)
-	resp, err := Transport{g, clock.Real()}.RoundTrip(req)
+	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return nil, "", err
 	}
@@ -143,9 +158,10 @@ func TestFaultAtAnyRequestEndsBothSides(t *testing.T) {
 		"drop":  func(r *http.Request) error { r.Body = io.NopCloser(io.LimitReader(r.Body, 1)); return nil },
 	} {
 		failures := 0
-		for from := range int32(40) {
+		for i := range int32(24) {
 			synctest.Test(t, func(t *testing.T) {
-				g := newGateway(t, echo)
+				g, from := newGateway(t, echo), i/2
+				g.old = i%2 == 1
 				g.fault = func(n int32, r *http.Request) error {
 					if n <= from {
 						return nil
@@ -185,7 +201,7 @@ func TestWriterOfTheBodyDoesNotWaitForAFailedCall(t *testing.T) {
 		}
 		body, writer := io.Pipe()
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://qm/path", body)
-		resp, err := Transport{g, clock.Real()}.RoundTrip(req)
+		resp, err := g.transport(g).RoundTrip(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,8 +258,8 @@ func TestDrainLetsACallFinishAndRefusesTheNext(t *testing.T) {
 		if !drained.Load() {
 			t.Error("Drain still waits")
 		}
-		if reply, _, _ := g.post(t, strings.NewReader("late")); !strings.Contains(string(reply), "the server is ending") {
-			t.Errorf("a later call got %q", reply)
+		if _, _, err := g.post(t, strings.NewReader("late")); err == nil || !strings.Contains(err.Error(), "the server is ending") {
+			t.Errorf("a later call got %v", err)
 		}
 	})
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -31,12 +33,15 @@ type Server struct {
 	calls    map[string]*call // nil after Close
 	perUser  map[string]int   // the admitted calls
 	drained  chan struct{}    // made by Drain, and closed when the last call ends
+	ended    endedCalls
+	sweep    clock.Timer // frees ended on an idle server; nil before the first call has ended
 	handlers sync.WaitGroup
 }
 
 // NewServer returns a server for next, which must call Admit. known is told of each request that belongs to an admitted call.
 func NewServer(next http.Handler, c clock.Clock, known func(*http.Request)) *Server {
-	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}, perUser: map[string]int{}}
+	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}, perUser: map[string]int{},
+		ended: endedCalls{run: rand.Text(), byID: map[string]*endedCall{}}}
 }
 
 // Drain refuses new calls, and waits until those in progress have ended or ctx is over. Their pieces still need the listener.
@@ -61,6 +66,9 @@ func (s *Server) Close() {
 	s.mu.Lock()
 	calls := s.calls
 	s.calls = nil
+	if s.sweep != nil {
+		s.sweep.Stop()
+	}
 	if s.drained != nil && len(calls) > 0 {
 		close(s.drained)
 	}
@@ -74,10 +82,13 @@ func (s *Server) Close() {
 func (s *Server) Wait() { s.handlers.Wait() }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch r.Header.Get(Header) {
-	case openWhole, openParts:
+	s.mu.Lock()
+	w.Header().Set(runHeader, s.ended.run)
+	s.mu.Unlock()
+	switch kind := r.Header.Get(Header); {
+	case kind == openWhole, kind == openParts, r.Header.Get(openHeader) != "":
 		s.open(w, r)
-	case follows:
+	case kind == follows:
 		s.follow(w, r)
 	default:
 		w.Header().Set(Header, "yes")
@@ -85,60 +96,112 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) open(w http.ResponseWriter, r *http.Request) {
-	c := newCall(s.clock, r)
-	var err error
-	c.in, err = readPiece(r, wholeSize)
-	c.inEnded, c.received, c.length = r.Header.Get(Header) == openWhole, int64(len(c.in)), int64(len(c.in))
-	if err == nil && !c.inEnded {
-		c.length, err = strconv.ParseInt(r.Header.Get(lengthHeader), 10, 64)
-	}
-	if err != nil || c.length < -1 {
-		c.cancel()
-		http.Error(w, "the opening request is malformed", http.StatusBadRequest)
-		return
-	}
-	inner := r.Clone(context.WithValue(c.ctx, callKey{}, c))
-	inner.Body, inner.ContentLength = io.NopCloser(c), c.length
-	if !s.start(c, inner) {
-		c.cancel()
-		http.Error(w, "too many requests are in progress, or the server is ending", http.StatusTooManyRequests)
-		return
-	}
-	p, data := c.firstPiece(r.Context())
-	if p.Last && !p.Aborted && p.Trailer == nil {
-		s.forget(c)
-		maps.Copy(w.Header(), p.Header)
-		w.WriteHeader(p.Status)
-		_, _ = w.Write(data) // the call is over anyway
-		return
-	}
-	p.ID = c.id
-	c.lease.Reset(watchTime)
-	s.reply(w, r, c, p, data)
+// refuse answers in place of the handler.
+func refuse(w http.ResponseWriter, status int, text string) {
+	w.Header().Set(Header, refused)
+	w.Header().Set("Cache-Control", "no-store")
+	http.Error(w, text, status)
 }
 
-// start runs the handler, unless the server takes no more calls.
-func (s *Server) start(c *call, r *http.Request) bool {
+func (s *Server) open(w http.ResponseWriter, r *http.Request) {
+	described, inner, err := s.readOpening(r)
+	if err != nil {
+		refuse(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	c, first, err := s.start(described, inner)
+	if c != described {
+		described.cancel()
+	}
+	if c != nil {
+		first = c.firstPiece(r.Context())
+		s.opened(c, first != nil && first.Last, r.Context().Err() != nil)
+	}
+	switch {
+	case err != nil:
+		refuse(w, http.StatusTooManyRequests, err.Error())
+	case first == nil || first.number != 0:
+		refuse(w, http.StatusGone, errGone.Error())
+	case first.Last && !first.Aborted && first.Trailer == nil:
+		maps.Copy(w.Header(), first.Header)
+		if len(first.data) > 0 { // so that the client notices a reply that was cut off
+			w.Header().Set("Content-Length", strconv.Itoa(len(first.data)))
+		}
+		w.WriteHeader(first.Status)
+		_, _ = w.Write(first.data) // the call is over anyway
+	default:
+		named := *first
+		named.ID = described.id
+		if reply(w, &named) != nil && c != nil && !c.repeats {
+			s.forget(c)
+		}
+	}
+}
+
+// start runs the handler of a new call. For a repeated opening it returns the call in progress, or else the last piece if that is kept.
+func (s *Server) start(c *call, r *http.Request) (*call, *numbered, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls == nil || s.drained != nil || len(s.calls) >= maxCalls {
-		return false
+	if running := s.calls[c.id]; running != nil {
+		running.watches++
+		running.lease.Reset(leaseTime)
+		return running, nil, nil
 	}
-	c.server, c.id, c.lease = s, rand.Text(), s.clock.AfterFunc(leaseTime, func() { s.forget(c) })
+	if ended := s.ended.byID[c.id]; ended != nil {
+		return nil, ended.last, nil
+	}
+	if Repeated(r) && r.Header.Get(againHeader) != s.ended.run {
+		return nil, nil, nil
+	}
+	if s.calls == nil || s.drained != nil || len(s.calls) >= maxCalls {
+		return nil, nil, errors.New("too many requests are in progress, or the server is ending")
+	}
+	c.watches, c.lease = 1, s.clock.AfterFunc(leaseTime, func() { s.forget(c) })
 	s.calls[c.id] = c
 	s.handlers.Go(func() { c.run(s.next, r) })
-	return true
+	return c, nil, nil
 }
 
-// charge counts a call for its user until forget, unless the user has too many.
+// opened notes that an opening request has its reply, or has been cancelled.
+func (s *Server) opened(c *call, complete, cancelled bool) {
+	s.mu.Lock()
+	c.watches--
+	if !c.watched && s.calls[c.id] == c {
+		c.lease.Reset(watchTime)
+	}
+	s.mu.Unlock()
+	if complete {
+		s.forget(c)
+	} else if cancelled {
+		s.disconnected(c)
+	}
+}
+
+// disconnected ends a call whose connection has broken, or gives its client time to repeat the request.
+func (s *Server) disconnected(c *call) {
+	s.mu.Lock()
+	ends := !c.repeats || c.user == nil && c.watches == 0
+	if ends {
+		s.remove(c)
+	} else if c.watches == 0 && s.calls[c.id] == c {
+		c.watched = false
+		c.lease.Reset(graceTime)
+	}
+	s.mu.Unlock()
+	if ends {
+		c.breakOff()
+	}
+}
+
+// charge counts a call for its user until forget. It reports false if the user has too many, or if the call has ended:
+// only a call that has been charged is remembered, so no other may take effect.
 func (s *Server) charge(c *call, user string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls[c.id] != c || c.user != nil { // it has ended, or is counted
+	if c.user != nil {
 		return true
 	}
-	if s.perUser[user] >= MaxUserCalls {
+	if s.calls[c.id] != c || s.perUser[user] >= MaxUserCalls {
 		return false
 	}
 	c.user = &user
@@ -149,64 +212,126 @@ func (s *Server) charge(c *call, user string) bool {
 // forget ends a call.
 func (s *Server) forget(c *call) {
 	s.mu.Lock()
-	if s.drained != nil && len(s.calls) == 1 && s.calls[c.id] == c {
-		close(s.drained)
-	}
-	delete(s.calls, c.id)
-	if c.user != nil {
-		if s.perUser[*c.user]--; s.perUser[*c.user] == 0 {
-			delete(s.perUser, *c.user)
-		}
-		c.user = nil
-	}
-	c.lease.Stop()
+	s.remove(c)
 	s.mu.Unlock()
 	c.breakOff()
 }
 
-func (s *Server) follow(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Cache-Control", "no-store")
+// remove takes a call out of those in progress. The caller holds mu.
+func (s *Server) remove(c *call) {
+	c.lease.Stop()
+	if s.calls[c.id] != c {
+		return
+	}
+	delete(s.calls, c.id)
+	if s.drained != nil && len(s.calls) == 0 {
+		close(s.drained)
+	}
+	if c.user == nil {
+		return
+	}
+	if s.perUser[*c.user]--; s.perUser[*c.user] == 0 {
+		delete(s.perUser, *c.user)
+	}
+	if !c.repeats {
+		return
+	}
+	s.ended.add(&endedCall{id: c.id, at: s.clock.Now(), last: c.lastPiece()})
+	if s.sweep == nil {
+		s.sweep = s.clock.AfterFunc(keepTime, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.ended.expire(s.clock.Now())
+		})
+	}
+	s.sweep.Reset(keepTime)
+}
+
+// find returns the call of a later request, and renews its lease. If the call has ended, it returns the last piece if that is kept.
+func (s *Server) find(id string, isWatch bool) (*call, *numbered) {
 	s.mu.Lock()
-	c := s.calls[r.Header.Get(idHeader)]
-	if c != nil && (c.watched || r.URL.Path == Path+"watch") {
+	defer s.mu.Unlock()
+	if ended := s.ended.byID[id]; ended != nil {
+		return nil, ended.last
+	}
+	c := s.calls[id]
+	if c != nil && isWatch {
 		c.watched = true
+		c.watches++
+	}
+	if c != nil && c.watched {
 		c.lease.Reset(leaseTime)
 	}
-	s.mu.Unlock()
-	if c == nil || r.Method != http.MethodPost {
-		http.Error(w, "no such request is in progress", http.StatusGone)
+	return c, nil
+}
+
+func (s *Server) follow(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	step, isStep := strings.CutPrefix(r.URL.Path, Path)
+	number, _ := strconv.Atoi(r.URL.Query().Get("number")) // without one, it is out of turn
+	var c *call
+	var p *numbered
+	if isStep && r.Method == http.MethodPost {
+		c, p = s.find(r.Header.Get(idHeader), step == "watch")
+	}
+	switch {
+	case c != nil:
+		s.known(r)
+		s.serveStep(w, r, c, step, number)
+	case p != nil && step == "receive" && p.number == number:
+		s.known(r)
+		_ = reply(w, p) // the client can ask again
+	default:
+		refuse(w, http.StatusGone, "no such request is in progress")
+	}
+}
+
+// serveStep answers a later request of a call in progress.
+func (s *Server) serveStep(w http.ResponseWriter, r *http.Request, c *call, step string, number int) {
+	if !c.enter(step) {
+		s.reject(w, c, errOutOfTurn)
 		return
 	}
-	s.known(r)
-	if !c.enter(r.URL.Path) {
-		s.forget(c)
-		http.Error(w, "the piece is out of turn", http.StatusConflict)
-		return
-	}
-	switch r.URL.Path {
-	case Path + "send":
+	var p *numbered
+	switch step {
+	case "send":
 		s.send(w, r, c)
-	case Path + "receive":
-		p, data := c.nextPiece(r.Context())
-		c.leave(r.URL.Path)
-		s.reply(w, r, c, p, data)
-	case Path + "watch":
+	case "receive":
+		p = c.nextPiece(r.Context(), number)
+		if p == nil {
+			s.reject(w, c, errOutOfTurn)
+		}
+	case "watch":
 		if !c.watch(r.Context()) {
 			w.WriteHeader(http.StatusGone)
 		}
-		c.leave(r.URL.Path)
+		s.mu.Lock()
+		c.watches--
+		s.mu.Unlock()
 	default:
 		s.forget(c)
 		c.awaitHandler(r.Context())
 	}
-	if r.Context().Err() != nil {
+	c.leave(step)
+	if p != nil && p.Last {
 		s.forget(c)
 	}
+	// A gateway may close its connection as soon as it has the whole reply, so a cancellation counts only before that is written.
+	if r.Context().Err() != nil || p != nil && reply(w, p) != nil {
+		s.disconnected(c)
+	}
+}
+
+// reject refuses a piece. That ends a call whose pieces cannot be repeated.
+func (s *Server) reject(w http.ResponseWriter, c *call, err error) {
+	if !c.repeats {
+		s.forget(c)
+	}
+	refuse(w, http.StatusConflict, err.Error())
 }
 
 // send takes a piece of the request's body.
 func (s *Server) send(w http.ResponseWriter, r *http.Request, c *call) {
-	defer c.leave(r.URL.Path)
 	query := r.URL.Query()
 	data, err := readPiece(r, pieceSize)
 	var received int64
@@ -214,29 +339,23 @@ func (s *Server) send(w http.ResponseWriter, r *http.Request, c *call) {
 		received, err = c.accept(r.Context(), query.Get("range"), data, query.Has("last"))
 	}
 	if err != nil {
-		s.forget(c)
-		http.Error(w, err.Error(), http.StatusConflict)
+		s.reject(w, c, err)
 		return
 	}
 	w.Header().Set(receivedHeader, strconv.FormatInt(received, 10))
 }
 
 // reply sends a piece of the reply.
-func (s *Server) reply(w http.ResponseWriter, r *http.Request, c *call, p piece, data []byte) {
-	description, _ := json.Marshal(p) // its types cannot fail
+func reply(w http.ResponseWriter, p *numbered) error {
+	description, _ := json.Marshal(p.piece) // its types cannot fail
 	h := w.Header()
 	h.Set(pieceHeader, string(description))
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Length", strconv.Itoa(len(data)))
-	if p.Last {
-		s.forget(c)
-	}
-	_, err := w.Write(data)
-	if err != nil || r.Context().Err() != nil {
-		s.forget(c)
-	}
+	h.Set("Content-Length", strconv.Itoa(len(p.data)))
+	_, err := w.Write(p.data)
+	return err
 }
 
 func readPiece(r *http.Request, limit int64) ([]byte, error) {
