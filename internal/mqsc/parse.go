@@ -153,8 +153,10 @@ func (c *checker) verb() *SyntaxError {
 		e.Text, e.Hint = "an unrendered template", templateHint
 	case strings.HasPrefix(word, "--"), strings.HasPrefix(word, "#"), strings.HasPrefix(word, "//"):
 		e.Hint = "a comment line begins with *"
+	case word == "CREATE":
+		e.Hint = cmp.Or(c.raw.queueDefinitionHint(), "did you mean DEFINE?")
 	default:
-		e.Hint = didYouMean(word, attr.VerbWords())
+		e.Hint = cmp.Or(c.raw.queueDefinitionHint(), didYouMean(word, attr.VerbWords()))
 	}
 	if w.key == "" {
 		e.Text = "the command does not begin with a verb"
@@ -189,9 +191,7 @@ func (c *checker) object() *SyntaxError {
 		e.Text, e.Hint = "an unrendered template", templateHint
 		return e
 	}
-	if e.Hint = didYouMean(word, objectsHere(verb)); e.Hint == "" {
-		e.Hint = "one of " + strings.Join(objectsHere(verb), " ")
-	}
+	e.Hint = cmp.Or(c.raw.queueDefinitionHint(), didYouMean(word, objectsHere(verb)), "one of "+strings.Join(objectsHere(verb), " "))
 	return e
 }
 
