@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -63,7 +64,8 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 	c.Flags().UintVar(&request.Size, "size", 0, "the length of the body in `bytes`")
 	c.Flags().StringArrayVar(&request.Properties, "property", nil, "a property of the message, as `NAME[:TYPE]=VALUE`; may be repeated")
 	c.Flags().BoolVar(&request.Route, "route", false, "follow the message to its last queue, with a trace message that is not delivered")
-	c.Flags().UintVar(&request.Wait, "wait", 0, "how many `seconds` --route waits for other queue managers (default 10)")
+	cli.DurationVar(c.Flags(), &request.Wait, "wait", time.Second,
+		"the `time` that --route waits for other queue managers: seconds, or with a unit (default 10)")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }

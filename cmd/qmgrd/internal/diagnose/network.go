@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +34,8 @@ func NetworkCommand(e *cli.Env) *cobra.Command {
 			}
 			return printNetwork(e, view, asJSON)
 		}}
-	c.Flags().IntVar(&request.Wait, "wait", netview.DefaultWait, "how many `seconds` each queue manager has to answer")
+	request.Wait = netview.DefaultWait
+	cli.DurationVar(c.Flags(), &request.Wait, "wait", time.Second, "the `time` that each queue manager has to answer: seconds, or with a unit")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }

@@ -4,13 +4,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -45,11 +46,11 @@ func (f *messageFlags) check(c *cobra.Command) error {
 	f.none = changed("count") && f.count == 0
 	id, err := hex.DecodeString(f.correlID)
 	switch {
-	case f.count < 0 || f.wait < 0:
-		return errors.New("--count and --wait must not be negative")
+	case f.count < 0:
+		return errors.New("--count must not be negative")
 	case changed("priority") && (f.priority < 0 || f.priority > 9):
 		return fmt.Errorf("--priority %d: use 0 to 9", f.priority)
-	case changed("expiry") && (f.expiry < 1 || f.expiry > math.MaxInt32):
+	case changed("expiry") && f.expiry == 0:
 		return fmt.Errorf("--expiry %d: use a positive number of tenths of a second", f.expiry)
 	case err != nil || len(id) > 24:
 		return fmt.Errorf("--correlid %s: use up to 48 hexadecimal digits, two per byte", f.correlID)
@@ -112,6 +113,16 @@ func (f *messageFlags) contentFlags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.properties, "property", nil, "set a property, as `NAME[:TYPE]=VALUE`; may be repeated. "+
 		"TYPE is string (default), boolean, byte, short, int, long, float or double")
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"MQSTR", "none"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func (f *messageFlags) expiryFlag(c *cobra.Command) {
+	cli.DurationVar(c.Flags(), &f.expiry, "expiry", 100*time.Millisecond,
+		"expire after this `time`, such as 60s; a number alone is in tenths of a second (default: unlimited)")
+}
+
+// waitFlag adds --wait. Its default is what f holds.
+func (f *messageFlags) waitFlag(c *cobra.Command, usage string) {
+	cli.DurationVar(c.Flags(), &f.wait, "wait", time.Second, usage)
 }
 
 func (f *messageFlags) rawFlag(c *cobra.Command) {

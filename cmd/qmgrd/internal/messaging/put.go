@@ -36,7 +36,7 @@ func PutCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")
-	c.Flags().IntVar(&f.expiry, "expiry", 0, "expiry time in tenths of a second (default: unlimited)")
+	f.expiryFlag(c)
 	c.Flags().StringVar(&f.correlID, "correlid", "", "correlation identifier, `hex`")
 	c.Flags().StringVar(&f.replyTo, "reply-to", "", "reply-to `queue`, or queue@queuemanager")
 	c.Flags().IntVar(&f.count, "count", 0, "put at most `N` messages")
