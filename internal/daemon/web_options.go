@@ -36,6 +36,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.Network, o.Remote, o.Commands = network{d}, d.runRemote, d.commands
 	o.CheckCertificate, o.CheckLoginIssuer = d.security.keys.RecheckHTTPS, d.security.keys.CheckLoginIssuer
 	o.SecurityFindings, o.Users = d.security.checkSecurity, d.security.storedUsers()
+	o.PasswordFile = passwordFile{d.security}
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
 	o.Apply = d.applies

@@ -104,7 +104,7 @@ var Routes = []Row{
 	local(row(Every, auth.Connect|auth.Display, "GET /qmgrd/explain", "POST /qmgrd/diff|/qmgrd/drift|/qmgrd/apply|/qmgrd/undo")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/log/entries",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
-		"POST /qmgrd/support",
+		"POST /qmgrd/support", "GET|POST|DELETE /qmgrd/users/entries",
 		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 

@@ -111,6 +111,8 @@ type Options struct {
 	Test *TestControls
 	// Users is nil unless the queue manager is replicated.
 	Users api.UserFile
+	// PasswordFile serves qmgrd user through a context. It may be nil.
+	PasswordFile PasswordFile
 	// Stuck returns why the process cannot go on, or nil. It may be nil.
 	Stuck func() error
 	// Link returns the link to a group in another region. It and its result may be nil. Dir is set with it.
@@ -278,6 +280,7 @@ func (s *Server) routes() http.Handler {
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
 		handle(method+" /flows/{path...}", exchange.RequireCSRFHeader(s.callFlow))
 	}
+	s.userEntryRoutes(handle)
 	s.consoleRoutes(handle)
 	s.testRoutes(handle)
 	return mux
