@@ -301,7 +301,7 @@ func (s *historySources) printStory(out io.Writer, events []placedEvent, q histo
 		asked = trace.IDText(q.MsgIDs[0])
 	}
 	for _, event := range events {
-		line := event.Time.Local().Format(time.DateTime + ".000 ")
+		line := cli.Timestamp(event.Time.Local()) + " "
 		if s.several {
 			line += event.QMgr + " "
 		}

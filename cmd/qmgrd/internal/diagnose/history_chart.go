@@ -50,7 +50,7 @@ func printDepths(e *cli.Env, s *historySource, parameters url.Values, asJSON boo
 	if q.Queue == "" {
 		drawChart(out, "TPCOUNT", d.Points, func(p history.Point) uint64 { return p.Topics })
 	} else {
-		drawChart(out, "Depth of "+textfile.Escape(q.Queue), d.Points, func(p history.Point) uint64 { return p.Depth })
+		drawChart(out, "Depth of "+textfile.Escape(q.Queue), d.Points, func(p history.Point) uint64 { return max(p.Depth, p.Highest) })
 		fmt.Fprintln(out, d.Summary(time.Local))
 	}
 	fmt.Fprintln(out, textfile.EscapeLines(strings.Join(d.Coverage.Notes, "\n")))

@@ -56,7 +56,7 @@ func printLog(e *cli.Env, dir, qm string, reader obs.ErrorLogReader, asJSON bool
 			return cli.WriteJSON(out, entry, "")
 		}
 		at, _ := time.Parse(time.RFC3339, entry.Time) // the reader has checked it
-		_, err := fmt.Fprintln(out, at.Local().Format(time.DateTime+".000"), textfile.Escape(entry.ID+": "+entry.Text))
+		_, err := fmt.Fprintln(out, cli.Timestamp(at.Local()), textfile.Escape(entry.ID+": "+entry.Text))
 		return err
 	}
 	return readLog(e, dir, qm, &reader)
