@@ -45,6 +45,7 @@ type Route struct {
 	Complete bool         `json:"complete"` // every queue on the way is known, with its class
 	Queues   []RouteQueue `json:"queues"`
 	NotHigh  []RouteQueue `json:"notHigh"`
+	Refusals []string     `json:"refusals,omitempty"` // where and why the message, or a copy, would be refused
 }
 
 // RouteQueue is a queue on which the message can wait.
@@ -74,6 +75,12 @@ type Exclusion struct {
 	Remedy       string `json:"remedy"`
 }
 
+// ResultStage is the stage of the step that says whether the put would succeed. Succeeds is its text if there is nothing to add.
+const (
+	ResultStage = "Result"
+	Succeeds    = "the put would succeed"
+)
+
 // Step is one line of the explanation.
 type Step struct {
 	Stage string `json:"stage"`
@@ -89,7 +96,7 @@ const (
 	exclude   = "Exclude"
 	outlook   = "Then"
 	hint      = "Hint"
-	result    = "Result"
+	result    = ResultStage
 	remedy    = "Remedy"
 )
 
@@ -158,7 +165,7 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 		x.add(result, "the put would succeed, but no MQTT client would get the message from the transmission queue")
 		x.add(remedy, "%s", diagnosis.DeviceRemedy)
 	default:
-		x.add(result, "the put would succeed")
+		x.add(result, Succeeds)
 	}
 	return &x.Result
 }

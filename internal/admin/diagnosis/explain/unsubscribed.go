@@ -93,7 +93,7 @@ func (x *explanation) addNeighbors() {
 			"queue manager, for a channel that holds it up or SUBSCOPE(QMGR)", strings.Join(slices.Compact(reached), ", "))
 	}
 	if cluster == "" && diagnosis.IsInCluster(x.m) && !x.ignoresClusteredTopics() {
-		x.add(hint, "the topic is not clustered, so it reaches no subscriber on another member; set CLUSTER on a topic object")
+		x.add(hint, "the topic is not clustered, so the cluster does not take it to other members; set CLUSTER on a topic object")
 	}
 }
 

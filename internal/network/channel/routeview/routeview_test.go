@@ -44,3 +44,21 @@ func TestOnlyAWhollyKnownRouteIsCalledSafe(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstStepHasTheResultOfTheWholeRoute(t *testing.T) {
+	for failure, want := range map[string]string{
+		"":                                       "the put would succeed, and the trace has followed the whole route",
+		"reason 2085 (MQRC_UNKNOWN_OBJECT_NAME)": "the put would succeed on A, but the route ends on B: reason 2085 (MQRC_UNKNOWN_OBJECT_NAME)",
+		"reason 2035 (MQRC_NOT_AUTHORIZED)":      "the put would succeed on A, but a part of the route is not known",
+		"the route has too many branches":        "the put would succeed on A, but a part of the route is not known",
+	} {
+		result := explain.Result{Steps: []explain.Step{{Stage: "Resolve"}, {Stage: explain.ResultStage, Text: explain.Succeeds}}}
+		Add(&result, Question{}, route.Trace{Hops: []route.Hop{{QMgr: "A", Queue: "B", Class: "HIGH", Forwarded: true},
+			{QMgr: "B", Queue: "Q", Class: "HIGH", Channel: "A.B", Error: failure}}})
+		steps := fmt.Sprint(result.Steps)
+		if result.Steps[0].Text != want || strings.Count(steps, "{Result") != 1 ||
+			strings.Contains(steps, "{Unknown") != strings.Contains(want, "not known") {
+			t.Errorf("%q: %s", failure, steps)
+		}
+	}
+}
