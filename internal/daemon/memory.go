@@ -94,7 +94,7 @@ func (d *daemon) memoryFindings() (list []diagnosis.Finding) {
 	case refusals > 0 && time.Since(last) <= discard.RefusalWindow:
 		f := d.managerFinding(false, diagnosis.MemoryWasShort, fmt.Sprintf("%d calls have failed with 2071 since the start; now %v", refusals, r))
 		f.Warning = "" // the status is about the present
-		return append(list, f)
+		return append(list, f.LastSeen(time.Since(last)))
 	case d.gauge != nil && r.Limited && membudget.Short():
 		return append(list, d.warned(diagnosis.MemoryLow, fmt.Sprintf("%v, and refuses work from %d MiB; %s", r, r.FullAt>>20, alarm.Remedy))...)
 	case d.gauge != nil && !r.Limited:

@@ -108,3 +108,26 @@ func TestSystemQueuesWithApplicationsMessagesAreNotInternal(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalHasEndedAMinuteAfterTheLastOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := qmgrtest.Start(t, qmgr.Options{})
+		c, err := m.Connect(t.Context(), auth.System("ann"), qmgr.ConnectOptions{ApplName: "shop"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			od := mqi.DefaultOD()
+			od.ObjectName = "MISSING"
+			if _, err := c.Open(t.Context(), &od, mqi.MQOO_OUTPUT); err == nil {
+				t.Fatal("the queue exists")
+			}
+			for _, ended := range []bool{false, true} {
+				if got := Abridge((&Examiner{Manager: m}).Examine(t.Context(), nil, true)); len(got) != 1 || got[0].Ended != ended {
+					t.Errorf("got %+v, want one finding with Ended %v", got, ended)
+				}
+				time.Sleep(quietPeriod)
+			}
+		}
+	})
+}

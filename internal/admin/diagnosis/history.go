@@ -29,6 +29,7 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 			continue
 		}
 		f := Finding{Kind: "queue manager", Name: m.Name(), Problem: fmt.Sprint(refusedWith, t.Code), Cause: because(t.Reason, "")}
+		f = f.LastSeen(m.Clock().Now().Sub(t.Last))
 		if !admin { // the rest names other users' objects, applications, rules and selectors
 			if !slices.ContainsFunc(list, func(known Finding) bool { return known.Problem == f.Problem && known.Cause == f.Cause }) {
 				list = append(list, f)
@@ -128,9 +129,9 @@ func (e *Examiner) ofUndelivered() (list []Finding) {
 	}
 	times := e.Channels.LastUndelivered()
 	for _, name := range slices.Sorted(maps.Keys(times)) {
-		if e.Manager.Clock().Now().Sub(times[name]) <= discard.RefusalWindow {
+		if age := e.Manager.Clock().Now().Sub(times[name]); age <= discard.RefusalWindow {
 			list = append(list, newFinding(false, "channel", name, undelivered,
-				"its partner has dead-lettered or dropped messages, last "+ago(e.Manager, times[name])+"; run qmgrd top there"))
+				"its partner has dead-lettered or dropped messages, last "+ago(e.Manager, times[name])+"; run qmgrd top there").LastSeen(age))
 		}
 	}
 	return list
@@ -152,7 +153,8 @@ func lossFinding(m *qmgr.Manager, t discard.Tally) Finding {
 	if o := m.Lookup(qmgr.ClassQueue, t.Object); t.Reason == discard.Expired && o != nil {
 		detail = expiryDetail(o.Def())
 	}
-	return newFinding(false, kind, t.Object, problem, fmt.Sprintf("count %d, last %s: %s", t.Count, ago(m, t.Last), because(t.Reason, detail)))
+	cause := fmt.Sprintf("count %d, last %s: %s", t.Count, ago(m, t.Last), because(t.Reason, detail))
+	return newFinding(false, kind, t.Object, problem, cause).LastSeen(m.Clock().Now().Sub(t.Last))
 }
 
 // expiryDetail says what, apart from an application's Expiry, makes messages expire on a queue. d may be nil.

@@ -87,7 +87,7 @@ func whyPublicationsWait(m *qmgr.Manager, admin bool) string {
 	if blockers == nil {
 		return "publications from or for other queue managers wait, and no subscriber's queue is full; see the other findings and qmgrd log"
 	}
-	return "publications from other queue managers wait for a full queue, and so do all other subscribers to their topics; " +
+	return "publications from or for other queue managers wait; a subscriber's full queue holds up all others on its topics; " +
 		"full or nearly full: " + Some(blockers)
 }
 
@@ -111,7 +111,8 @@ func WaitingMembers(m *qmgr.Manager) string {
 			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
 		}
 	}
-	format := "%d wait for member %s, which does not respond or has a full queue that holds up all others (qmgrd top there shows which)"
+	format := "%d wait for member %s, which does not respond or has a full queue that holds up all others, or is only busy " +
+		"(qmgrd top there shows which)"
 	if len(parts) > 0 { // those explain the queue's age, so the others may only be passing
 		format = "%d are for the active member %s"
 	}

@@ -62,6 +62,7 @@ func (s *Service) Findings(admin bool) (list []diagnosis.Finding) {
 	for _, recent := range slices.Backward(w.recent) {
 		if age := now.Sub(recent.at); age < warningWindow {
 			add(diagnosis.ClusterWarning, fmt.Sprintf("%v ago: %s", age.Truncate(time.Second), recent.text))
+			list[len(list)-1] = list[len(list)-1].LastSeen(age)
 		}
 	}
 	return list

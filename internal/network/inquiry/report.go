@@ -27,6 +27,12 @@ import (
 var nothingToShow = []mqi.RC{mqi.MQRCCF_CHL_STATUS_NOT_FOUND, mqi.MQRCCF_NONE_FOUND, mqi.MQRCCF_CHANNEL_NOT_FOUND,
 	mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_NOT_AUTHORIZED}
 
+// A few young messages on a working link are only passing. They include those of the inquiry itself.
+const (
+	maxPassing = 10
+	passingAge = 2 // seconds
+)
+
 // row is one object of a DISPLAY, by keyword.
 type row = map[string]string
 
@@ -192,6 +198,9 @@ func (r *reporter) addQueues() {
 		q := &queues[at]
 		if !link.Shared {
 			link.Backlog = q.Depth + q.UncommittedGets
+		}
+		if moves := link.Status == "RUNNING" || link.Status == "ACTIVE"; moves && link.Backlog <= maxPassing && q.OldestAge < passingAge {
+			link.Backlog = 0
 		}
 		if link.Backlog > 0 {
 			link.Oldest = q.OldestAge

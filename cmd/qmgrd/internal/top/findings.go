@@ -8,10 +8,32 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
-// findingLines draws a heading, findings and a blank line, or nothing if there are none. A finding ends with its advice, so one that
-// begins within the usual number of lines is completed, or else left out. Only the first is ever cut, at limit.
+// endedHeading is above the findings whose events have stopped.
+const endedHeading = "NOT SEEN IN THE LAST MINUTE"
+
+// splitEnded nests the findings, and separates those that have ended with all their effects.
+func splitEnded(list []diagnosis.Finding) (current, ended []diagnosis.Finding) {
+	for _, f := range diagnosis.Nested(list) {
+		if f.Ended && !slices.ContainsFunc(f.Effects, func(effect diagnosis.Finding) bool { return !effect.Ended }) {
+			f.Severe = false
+			ended = append(ended, f)
+		} else {
+			current = append(current, f)
+		}
+	}
+	return current, ended
+}
+
+// findingLines draws the findings that need attention. Those that have ended get the lines that are left.
 func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
-	list = diagnosis.Nested(list)
+	current, ended := splitEnded(list)
+	lines := findingSection("ATTENTION", current, w, usual, limit)
+	return append(lines, findingSection(endedHeading, ended, w, usual-len(lines), limit-len(lines))...)
+}
+
+// findingSection draws a heading, findings and a blank line, or nothing if there are none. A finding ends with its advice, so one that
+// begins within the usual number of lines is completed, or else left out. Only the first is ever cut, at limit.
+func findingSection(title string, list []diagnosis.Finding, w, usual, limit int) []topLine {
 	var lines []topLine
 	shown := 0
 	for ; shown < len(list) && len(lines) < usual; shown++ {
@@ -24,7 +46,7 @@ func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
 	if shown == 0 {
 		return nil
 	}
-	heading := fmt.Sprintf("ATTENTION (%d of %d)", shown, len(list))
+	heading := fmt.Sprintf("%s (%d of %d)", title, shown, len(list))
 	if shown < len(list) || len(lines) > limit {
 		heading += "  f shows all"
 	}
@@ -33,25 +55,28 @@ func findingLines(list []diagnosis.Finding, w, usual, limit int) []topLine {
 
 // allFindings fills h lines with the findings that scrolling has reached, each with its section of the manual.
 func (v *View) allFindings(list []diagnosis.Finding, w, h int) []topLine {
-	list = diagnosis.Nested(list)
+	current, ended := splitEnded(list)
 	table := []topLine{{}}
-	for i, f := range list {
-		if i > 0 {
+	if len(current) == 0 {
+		table = append(table, topLine{"Nothing needs attention.", stylePlain})
+	}
+	for i, f := range slices.Concat(current, ended) {
+		if i > 0 || len(current) == 0 {
 			table = append(table, topLine{})
+		}
+		if i == len(current) {
+			table = append(table, topLine{fitWidth(fmt.Sprintf("%s (%d)", endedHeading, len(ended)), w), styleHead})
 		}
 		table = append(table, drawFinding(f, w)...)
 		if f.Manual != "" {
 			table = append(table, topLine{"  See qmgrd help " + f.Manual, styleNote})
 		}
 	}
-	if len(list) == 0 {
-		table = append(table, topLine{"Nothing needs attention.", stylePlain})
-	}
 	shown := v.window(table, h)
 	if len(shown) == 0 {
 		return nil
 	}
-	heading := fmt.Sprintf("ATTENTION (%d)", len(list))
+	heading := fmt.Sprintf("ATTENTION (%d)", len(current))
 	if below := v.rows - v.page - v.scroll; below > 0 {
 		heading += fmt.Sprintf("  lines below: %d", below)
 	}

@@ -50,3 +50,17 @@ func TestEveryFindingIsReachedOnASmallScreen(t *testing.T) {
 		t.Errorf("the filter for an effect finds %v", found)
 	}
 }
+
+func TestEndedFindingsAreListedApartAndDisplaceNoOthers(t *testing.T) {
+	ended := diagnosis.Finding{Kind: "object", Name: "OLD", Problem: "Refused with 2085", Ended: true}
+	v := fedView(&api.Top{Findings: append(slices.Repeat([]diagnosis.Finding{ended}, 30),
+		diagnosis.Finding{Kind: "queue", Name: "NOW", Problem: "No consumer"})})
+	want := regexp.MustCompile(`ATTENTION \(1[ )].*\nNo consumer: queue NOW *\n *\nNOT SEEN IN THE LAST MINUTE \(.*30\).*\nRefused`)
+	texts := []string{strings.Join(v.Text(80), "\n"), screenText(v, 80, 24)}
+	v.key('f')
+	for _, text := range append(texts, screenText(v, 80, 24)) {
+		if !want.MatchString(text) {
+			t.Error(text)
+		}
+	}
+}
