@@ -144,13 +144,50 @@ func (c *authorityChange) ofRecord(ctx context.Context, h *history) []string {
 	case g.admin:
 		return []string{g.title + " is an administrator, and has every authority whatever the records say."}
 	case auth.IsGenericProfile(r.Profile):
-		return c.ofGenericProfile(g, r)
+		return c.withUnknownUser(c.ofGenericProfile(g, r), g, h)
 	case r.Profile == objdef.ClassProfile:
 		subject = "the object type " + r.Type
 	case r.Type == "QMGR":
 		subject = "the queue manager"
+	case r.Type == "RQMNAME":
+	case !c.t.id.Admin: // the user must not learn whether the object exists
+		subject += ", if there is such an object"
+	case !c.t.scratch.Defined(qmgr.Key{Class: objdef.Class(r.Type), Name: r.Profile}):
+		later := c.shiftOn(g, r.Type, r.Profile).sentence(g, fmt.Sprintf("any new %s named %s", objectNoun(r), r.Profile))
+		return c.withUnknownUser([]string{c.noMatch(r) + later}, g, h)
 	}
-	return []string{c.shiftOn(g, r.Type, r.Profile).sentence(g, subject)}
+	return c.withUnknownUser([]string{c.shiftOn(g, r.Type, r.Profile).sentence(g, subject)}, g, h)
+}
+
+// objectNoun names the kind of object that a record's profile can match.
+func objectNoun(r auth.Record) string {
+	if r.Type == "TOPIC" {
+		return "topic object"
+	}
+	return strings.ToLower(r.Type)
+}
+
+// noMatch returns the sentences that precede the effect of a profile that matches no object.
+func (c *authorityChange) noMatch(r auth.Record) string {
+	text := fmt.Sprintf("No %s on %s matches the profile %s. ", objectNoun(r), c.t.report.QueueManager, r.Profile)
+	switch {
+	case r.Type == "TOPIC":
+		text += "A profile names topic objects, not topic strings. "
+	case r.Type == "QUEUE" && c.t.scratch.InCluster():
+		text += "It can match a cluster queue on another member. "
+	}
+	return text
+}
+
+// withUnknownUser adds to the last sentence about a new record that its user is not known. Only an administrator learns that.
+func (c *authorityChange) withUnknownUser(sentences []string, g grantee, h *history) []string {
+	if g.user == "" || len(g.groups) > 0 || h.before != nil || !c.t.id.Admin {
+		return sentences
+	}
+	if _, listed := c.before.manager.Access().Users().Find(g.user); !listed {
+		sentences[len(sentences)-1] += fmt.Sprintf(" The queue manager finds no account or group for '%s', so check the name.", g.user)
+	}
+	return sentences
 }
 
 // ofGenericProfile has a sentence for each set of matching objects whose authority changes alike, and one for later objects.
@@ -160,7 +197,8 @@ func (c *authorityChange) ofGenericProfile(g grantee, r auth.Record) (sentences 
 		names []string
 	}
 	var sets []*alike
-	for _, d := range c.matching(r) {
+	matching := c.matching(r)
+	for _, d := range matching {
 		s := c.shiftOn(g, r.Type, d.Name)
 		if !s.changes() || c.t.hides(d) {
 			continue
@@ -181,8 +219,11 @@ func (c *authorityChange) ofGenericProfile(g grantee, r auth.Record) (sentences 
 		}
 		sentences = append(sentences, set.sentence(g, kind+" "+names))
 	}
-	later := c.shiftOn(g, r.Type, AnyName(r.Profile))
-	return append(sentences, later.sentence(g, fmt.Sprintf("any new %s that matches %s", kind, r.Profile)))
+	later := c.shiftOn(g, r.Type, AnyName(r.Profile)).sentence(g, fmt.Sprintf("any new %s that matches %s", objectNoun(r), r.Profile))
+	if len(matching) == 0 && r.Type != "RQMNAME" && c.t.id.Admin { // others must not learn of objects that they may not display
+		later = c.noMatch(r) + later
+	}
+	return append(sentences, later)
 }
 
 // matching returns the objects that a generic profile matches after the trial.

@@ -126,6 +126,8 @@ func (t *trial) noteConsequences(ctx context.Context) {
 		switch {
 		case deletesTopic:
 			messages = append(append(messages, t.inheritance(d)), authority.ofDeletedTopic(ctx, d)...)
+		case h.after == nil && objdef.ClassOf(d.Kind) == objdef.ClassQueue:
+			messages = append(messages, ofDeletedQueue(d)...)
 		case d.Kind == "AUTHREC":
 			messages = authority.ofRecord(ctx, h)
 		}
@@ -151,10 +153,15 @@ func (t *trial) inheritance(topic *objdef.Def) string {
 	name := topic.Get("TOPICSTR")
 	parent := t.scratch.Manager().Subscriptions().TopicPath(name)[0]
 	source := "TOPIC(" + parent + ")"
-	if o := t.scratch.Manager().Lookup(objdef.ClassTopic, parent); o != nil && t.hides(o.Def()) {
+	if o := t.scratch.Manager().Lookup(objdef.ClassTopic, parent); o == nil || parent == topic.Name {
+		source = "the built-in defaults"
+	} else if t.hides(o.Def()) {
 		source = "the topic object above it"
 	}
 	text := fmt.Sprintf("Topic '%.200s' takes its attributes from %s", name, source)
+	if name == "" {
+		text = "The root of the topic tree takes its attributes from " + source
+	}
 	if len(settings) > 0 {
 		text += " instead of " + strings.Join(settings, " ")
 	}
