@@ -7,9 +7,12 @@ export const PASSWORD = 'passw0rd';
 
 export const launch = () => chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic'] });
 
-/** With CONSOLE_ASSETS, scripts and styles come from that directory instead of the binary. @param {Browser} browser */
-export async function newPage(browser) {
-  const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 800 } });
+/**
+ * With CONSOLE_ASSETS, scripts and styles come from that directory instead of the binary.
+ * @param {Browser} browser @param {string} [timezoneId]
+ */
+export async function newPage(browser, timezoneId) {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true, timezoneId, viewport: { width: 1280, height: 800 } });
   context.setDefaultTimeout(90000);
   const assets = process.env.CONSOLE_ASSETS;
   if (assets) await context.route('**/console/*/*', route => route.fulfill({ path: `${assets}/${route.request().url().split('/console/')[1]}` }));

@@ -332,7 +332,7 @@ test('the history shows a message that has gone, as text', async () => {
   await open(page, 'history?msgid=0102');
   await see(page, 'main', 'does not show that no such message was put', 'The history covers');
   await open(page, 'history?queue=PAST');
-  await page.locator('[aria-label="Depth over time"] polyline').waitFor({ state: 'attached' });
+  await page.locator('[aria-label="Depth over time"] polyline').first().waitFor({ state: 'attached' });
 });
 
 test('a chart starts with the history of the queue manager', async () => {

@@ -209,9 +209,9 @@ test('a move that has stopped at MAXDEPTH is repeated without calling the moved 
 
   await press('Move all 57…');
   await page.fill('dialog input', 'STOPS.TO');
-  await confirm(/^10 messages moved.* 1 failed.* 46 left on the queue/, '[role=status]');
+  await confirm(/^10 messages moved.* 1 failed.* 46 not tried/, '[role=status]');
   qm.mqsc('ALTER QLOCAL(STOPS.TO) MAXDEPTH(23)');
-  await confirm(/^20 messages moved.* 1 failed.* 36 left on the queue/, '[role=status]');
+  await confirm(/^20 messages moved.* 1 failed.* 36 not tried/, '[role=status]');
   qm.mqsc('ALTER QLOCAL(STOPS.TO) MAXDEPTH(60)');
   await confirm(/^57 messages moved, \d+ examined\.$/);
 });

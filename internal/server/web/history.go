@@ -102,6 +102,9 @@ func (s *Server) getDepths(w http.ResponseWriter, r *http.Request) error {
 		if !seesTopics {
 			depths.OmitTopics()
 		}
+		if q.Queue != "" {
+			depths.Text = depths.Summary(time.UTC)
+		}
 		return depths, err
 	})
 }

@@ -43,7 +43,16 @@ type Message struct {
 	Format string   `json:"-"` // of the MQMD
 	DLH    *mqi.DLH `json:"-"` // nil unless the data begins with one
 
-	data []byte // what follows the headers
+	data        []byte        // what follows the headers
+	identifiers []Identifiers // of the MQMD, and of a leading MQXQH
+}
+
+// Identifiers are those of a message descriptor.
+type Identifiers struct{ MsgID, CorrelID mqi.ID }
+
+// HasIdentifiers reports whether match accepts those of the MQMD, or those that a leading MQXQH carries.
+func (m Message) HasIdentifiers(match func(Identifiers) bool) bool {
+	return slices.ContainsFunc(m.identifiers, match)
 }
 
 // Header is the MQMD or a header in the message data.
@@ -59,23 +68,13 @@ func field(name string, value any) Field { return Field{name, fmt.Sprint(value)}
 
 // Decode describes a message of the given length, of which data is the beginning. A damaged header stays in the body.
 func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
-	m := Message{ID: hex.EncodeToString(md.MsgID[:]), Length: length, Format: md.Format, Truncated: len(data) < length}
+	m := Message{ID: hex.EncodeToString(md.MsgID[:]), Length: length, Format: md.Format, Truncated: len(data) < length,
+		identifiers: []Identifiers{{md.MsgID, md.CorrelID}}}
 	if token != (mqi.Token{}) {
 		m.Token = hex.EncodeToString(token[:])
 	}
 	m.PutTime, _ = time.Parse("20060102150405", fmt.Sprintf("%s%.6s", md.PutDate, md.PutTime)) // zero without context
-	d := decoder{&m, md.Format, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}, data}
-	d.add("Message descriptor (MQMD)", descriptorFields(&md)...)
-	for range maxHeaders {
-		read := headerReaders[d.format]
-		if read == nil {
-			break
-		}
-		if err := read(&d); err != nil {
-			d.add("Unreadable header", field("Format", d.format), field("Error", err))
-			break
-		}
-	}
+	d := m.readHeaders(&md, data)
 	if m.DLH != nil && retrymark.Is(&md) {
 		m.DLH.Reason = retrymark.Reason(&md, m.DLH.Reason)
 		m.Reason = constant(m.DLH.Reason, "MQRC")
@@ -84,6 +83,26 @@ func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
 	d.readBody()
 	return m
 }
+
+// readHeaders adds the headers to m, and returns the decoder for what follows them.
+func (m *Message) readHeaders(md *mqi.MD, data []byte) *decoder {
+	d := &decoder{m, md.Format, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}, data}
+	d.add("Message descriptor (MQMD)", descriptorFields(md)...)
+	for range maxHeaders {
+		read := headerReaders[d.format]
+		if read == nil {
+			break
+		}
+		if err := read(d); err != nil {
+			d.add("Unreadable header", field("Format", d.format), field("Error", err))
+			break
+		}
+	}
+	return d
+}
+
+// WithoutHeaders returns the part of a message's data that Decode shows as its body.
+func WithoutHeaders(md *mqi.MD, data []byte) []byte { return new(Message).readHeaders(md, data).data }
 
 // Outline is Decode for a caller that needs only Format and DLH. It costs a small part of that.
 func Outline(md mqi.MD, _ mqi.Token, data []byte, length int) Message {
@@ -200,7 +219,7 @@ func (d *decoder) readXQH() error {
 		return err
 	}
 	if d.Destination == "" {
-		d.CarriedID = trace.IDText(h.MD.MsgID)
+		d.CarriedID, d.identifiers = trace.IDText(h.MD.MsgID), append(d.identifiers, Identifiers{h.MD.MsgID, h.MD.CorrelID})
 	}
 	d.Destination = cmp.Or(d.Destination, destination(h.RemoteQName, h.RemoteQMgrName))
 	fields := []Field{{"RemoteQName", h.RemoteQName}, {"RemoteQMgrName", h.RemoteQMgrName}}

@@ -13,6 +13,8 @@ type Traffic struct {
 	Depth [][2]float64 `json:"depth"`
 	Puts  [][2]float64 `json:"puts"`
 	Gets  [][2]float64 `json:"gets"`
+	// Starts are the times of the first points after a start of the queue manager.
+	Starts []float64 `json:"starts,omitempty"`
 	// Restricted says that there are no points, because the caller may not browse one of the queues.
 	Restricted bool `json:"restricted,omitempty"`
 }
@@ -34,6 +36,8 @@ func TrafficOf(points []history.Point) Traffic {
 		if t.Depth = append(t.Depth, [2]float64{at, float64(p.Depth)}); p.Seconds > 0 {
 			t.Puts = append(t.Puts, [2]float64{at, float64(p.Puts) / p.Seconds})
 			t.Gets = append(t.Gets, [2]float64{at, float64(p.Gets) / p.Seconds})
+		} else {
+			t.Starts = append(t.Starts, at)
 		}
 	}
 	return t

@@ -34,6 +34,9 @@ type messageCursor struct {
 	gmo   mqi.GMO
 	token mqi.Token      // of the message under the cursor
 	whole *mover.Message // that message, if the browse has read all of it
+
+	transmission bool // the queue has USAGE(XMITQ)
+	tokenReused  bool // the request's token belongs to another message since a restart
 }
 
 // openCursor opens the queue of a request. The optional token tells apart messages with equal identifiers.
@@ -66,7 +69,8 @@ func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*
 		x.close()
 		return nil, mqi.E("MQOPEN", queue, mqi.MQRC_Q_DELETED)
 	}
-	return &messageCursor{session: x, queue: o.Queue, md: *md, gmo: *gmo}, nil
+	d := o.Def()
+	return &messageCursor{session: x, queue: o.Queue, md: *md, gmo: *gmo, transmission: d != nil && d.Get("USAGE") == "XMITQ"}, nil
 }
 
 // matchToken narrows a selection to the message with a token, unless that is blank.
@@ -110,6 +114,7 @@ func (x *messageCursor) nextAs(ctx context.Context, size int, describe describer
 			}
 			return describe(md, gmo.MsgToken, data, length), nil
 		case match&mqi.MQMO_MATCH_MSG_TOKEN != 0:
+			x.tokenReused = true
 			return console.Message{}, mqi.E("MQGET", x.resolved, mqi.MQRC_NO_MSG_AVAILABLE)
 		case ctx.Err() != nil:
 			return console.Message{}, ctx.Err()
@@ -119,11 +124,18 @@ func (x *messageCursor) nextAs(ctx context.Context, size int, describe describer
 }
 
 // explainMissing replaces reasons 2033 and 2034 for a message that the caller named.
-func explainMissing(err error) error {
-	if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) || exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
-		return exchange.Refuse("MQWB9130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
+func (x *messageCursor) explainMissing(err error) error {
+	if !exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) && !exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
+		return err
 	}
-	return err
+	switch token := cmp.Or(x.token, x.gmo.MsgToken); {
+	case token == mqi.Token{}:
+		return exchange.Refuse("MQWB9130E", "the message is not on the queue, or an application has got it and has not committed")
+	case !x.tokenReused && x.queue.HasMessage(token):
+		return exchange.Refuse("MQWB9130E", "the message is still on the queue, but is not available; an application may have got it "+
+			"and not committed yet")
+	}
+	return exchange.Refuse("MQWB9130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
 }
 
 // messagePage is the reply of /qmgrd/messages.
@@ -156,7 +168,7 @@ func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) err
 	whole := token == "" && skip == 0 && x.gmo.MatchOptions == mqi.MQMO_NONE
 	page, err := x.page(r.Context(), int(skip), limit)
 	if err != nil {
-		return explainMissing(err)
+		return x.explainMissing(err)
 	}
 	counted := page.listed.complete() // if it is the whole queue, "all" is what the user sees
 	if !whole || page.Next != "" {
@@ -169,11 +181,32 @@ func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) err
 	return nil
 }
 
+// searchHeaders makes the cursor of a transmission queue read every message, because a put's identifiers are in the MQXQH.
+// It returns the test that replaces the match options, or nil if they stay.
+func (x *messageCursor) searchHeaders() func(console.Identifiers) bool {
+	const byIdentifier = mqi.MQMO_MATCH_MSG_ID | mqi.MQMO_MATCH_CORREL_ID
+	match := x.gmo.MatchOptions & byIdentifier
+	if !x.transmission || match == 0 {
+		return nil
+	}
+	x.gmo.MatchOptions &^= byIdentifier
+	return func(ids console.Identifiers) bool {
+		return (match&mqi.MQMO_MATCH_MSG_ID == 0 || ids.MsgID == x.md.MsgID) &&
+			(match&mqi.MQMO_MATCH_CORREL_ID == 0 || ids.CorrelID == x.md.CorrelID)
+	}
+}
+
 func (x *messageCursor) page(ctx context.Context, skip, limit int) (messagePage, error) {
-	page := messagePage{Messages: []console.Message{}}
+	page, wanted := messagePage{Messages: []console.Message{}}, x.searchHeaders()
 	for n := 0; ; n++ {
 		named := x.gmo.MatchOptions&mqi.MQMO_MATCH_MSG_TOKEN != 0
 		m, err := x.next(ctx, listedHeaderBytes)
+		for err == nil && wanted != nil && !m.HasIdentifiers(wanted) {
+			named = false
+			if err = ctx.Err(); err == nil {
+				m, err = x.next(ctx, listedHeaderBytes)
+			}
+		}
 		switch {
 		case !named && exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
 			return page, nil
@@ -199,13 +232,13 @@ func (s *Service) getDecodedMessage(w http.ResponseWriter, r *http.Request) erro
 	defer exchange.Leave(r, x.c)
 	m, err := x.next(r.Context(), decodedBytes)
 	if err != nil {
-		return explainMissing(err)
+		return x.explainMissing(err)
 	}
 	exchange.WriteJSON(w, http.StatusOK, m)
 	return nil
 }
 
-// getMessageData sends a message's data, without its properties, as a file.
+// getMessageData sends a message's data, without its headers and properties, as a file.
 func (s *Service) getMessageData(w http.ResponseWriter, r *http.Request) error {
 	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE)
 	if err != nil {
@@ -213,17 +246,17 @@ func (s *Service) getMessageData(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer x.close()
 	if _, err := x.next(r.Context(), 0); err != nil {
-		return explainMissing(err)
+		return x.explainMissing(err)
 	}
 	x.gmo.Options = mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR | mqi.MQGMO_NO_PROPERTIES | mqi.MQGMO_FAIL_IF_QUIESCING
 	x.gmo.MatchOptions = mqi.MQMO_NONE
 	body, err := x.get(r.Context(), &x.md, &x.gmo)
 	if err != nil {
-		return explainMissing(err)
+		return x.explainMissing(err)
 	}
 	file := s.newSpool() // so that a slow reader holds no memory
 	defer file.Free()
-	file.Append(body)
+	file.Append(console.WithoutHeaders(&x.md, body))
 	file.TakeOver(&x.room)
 	x.end(r.Context())
 	w.Header().Set("Content-Type", "application/octet-stream")
@@ -249,7 +282,7 @@ func (s *Service) postRetry(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err != nil {
 		_ = x.c.Withdraw(r.Context()) // fails only on a connection that has ended
-		return explainMissing(err)
+		return x.explainMissing(err)
 	}
 	x.end(r.Context())
 	w.WriteHeader(http.StatusNoContent)

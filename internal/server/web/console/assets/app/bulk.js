@@ -26,7 +26,7 @@ function describe(action, p) {
     p.failed && `${number(p.failed)} failed; the last because ${p.problem}.`,
     p.held && `${number(p.held)} left on the queue, in use by an application.`,
     counted && p.gone && `${number(p.gone)} no longer on the queue.`,
-    counted && p.untried && `${number(p.untried)} left on the queue, because the action stopped.`,
+    counted && p.untried && `${number(p.untried)} not tried, because the action stopped.`,
   ].filter(Boolean).join(' ');
 }
 
@@ -77,15 +77,22 @@ const laterMessages = ({ request }) =>
  */
 function remove(action, queue, { request, onEnded }, to) {
   let removed = 0;
+  /** @type {Map<string | undefined, number>} How many messages each destination of a move has got. */
+  const shares = new Map();
+  /** @param {string} text @param {string | undefined} destination */
+  const withShares = (text, destination) => ([...shares.keys()].every(name => name === destination) ? text
+    : text.replace(' moved,', ` moved (${[...shares].map(([name, n]) => `${number(n)} to ${name}`).join(', ')}),`));
   return async (report, signal) => {
+    const destination = to?.value.trim();
     let all = false;
     try {
-      const totals = await runBulk(action, queue, { ...request, to: to?.value.trim() }, (text, progress) => {
-        removed = progress.done;
-        report(text);
+      const totals = await runBulk(action, queue, { ...request, to: destination }, (text, { done }) => {
+        if (done !== removed) shares.set(destination, (shares.get(destination) ?? 0) + done - removed);
+        removed = done;
+        report(withShares(text, destination));
       }, signal, undefined, removed);
       all = !totals.failed;
-      return totals;
+      return { ...totals, text: withShares(totals.text, destination) };
     } finally {
       if (all || removed) await onEnded?.(all);
     }

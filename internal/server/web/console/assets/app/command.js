@@ -1,5 +1,5 @@
 // Builds MQSC commands, shows them and runs them.
-import { ApiError, mqscPath, send } from './api.js';
+import { ApiError, get, mqscPath, send } from './api.js';
 import { askWithConsequences } from './consequences.js';
 import { h } from './dom.js';
 import { count, number } from './format.js';
@@ -26,13 +26,26 @@ export async function runCommand(command, discards = { limit: 0, used: 0 }) {
   return text;
 }
 
+/** @typedef {{queue: string, field: 'maxDepth' | 'maxBytes', value: number}} Premise The limit from which a command's value was computed. */
+
+/** Fails if a limit has changed since the page showed it. @param {Premise} premise */
+async function check({ queue, field, value }) {
+  /** @type {import('./traffic.js').QueuePage} */
+  const { queues } = await get('qmgrd/queues', { name: queue }).catch(error => {
+    throw new ApiError(`The command has not run. ${error.message}`, 409);
+  });
+  if (queues.find(q => q.name === queue)?.[field] !== value) {
+    throw new ApiError('The command has not run, because the limit has changed since the page showed it. Close this dialog to see it.', 409);
+  }
+}
+
 /**
  * Shows commands and offers to run them. They discard only what the page has counted, unless the user raises the number.
- * @param {{title: string, warning?: string, then?: string, note?: string, discards?: number, countedAt?: string, details?: Node[]}} action
- *   Without discards, they may discard none.
+ * @param {{title: string, warning?: string, then?: string, note?: string, discards?: number, countedAt?: string, details?: Node[],
+ *   premise?: Premise}} action Without discards, they may discard none.
  * @param {string[]} commands
  */
-export function askCommands({ discards, countedAt, note, details = [], ...action }, commands) {
+export function askCommands({ discards, countedAt, note, premise, details = [], ...action }, commands) {
   const limit = h('input', { type: 'number', min: 0, max: 999999999, required: true, value: discards ?? 0 });
   /** @type {{limit: number, used: number, countedAt?: string}} */
   const budget = { limit: 0, used: 0 };
@@ -43,6 +56,7 @@ export function askCommands({ discards, countedAt, note, details = [], ...action
     budget.countedAt = discards && budget.limit <= discards ? countedAt : undefined;
     limit.readOnly = true;
     try {
+      if (premise) await check(premise);
       if (commands.length === 1) return await runCommand(commands[0], budget);
       for (; done < commands.length && !cancelled.aborted; done++) {
         report(`${number(done)} of ${number(commands.length)} done`);
@@ -69,19 +83,26 @@ export function askCommands({ discards, countedAt, note, details = [], ...action
  * @param {string} [options.warning] What is destroyed.
  * @param {string} [options.then] The page to open afterwards.
  * @param {number} [options.discards] How many messages are discarded. The label must state it, unless it is 0.
+ * @param {Premise} [options.premise]
  */
-export const commandButton = (label, command, { warning, then, discards } = {}) =>
-  h('button', { type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then, 'data-discards': discards }, label);
+export const commandButton = (label, command, { warning, then, discards, premise } = {}) =>
+  h('button', { type: 'button', 'data-command': command, 'data-warning': warning, 'data-then': then, 'data-discards': discards,
+    'data-premise': premise && JSON.stringify(premise) }, label);
 
 /** Adds to a label the messages that are deleted with an object. @param {string} label @param {number} [discards] */
 export const withMessages = (label, discards) => (discards ? `${label} and ${count(discards, 'message')}` : label);
 
+/** Says what the deletion of a subscription destroys. @param {boolean} managed */
+export const subscriptionDeletion = managed => (managed ? 'The subscription is deleted, with the publications on its managed queue.'
+  : 'The subscription is deleted. Its destination queue and the messages on it stay.');
+
 /** @param {MouseEvent} event */
 export function onCommandButton({ target }) {
   if (!(target instanceof HTMLButtonElement) || target.dataset.command === undefined) return;
-  const { command, warning, then, discards } = target.dataset;
+  const { command, warning, then, discards, premise } = target.dataset;
   const title = target.textContent ?? '', countedAt = target.closest('main')?.dataset.countedAt;
-  askCommands({ title, warning, then, countedAt, discards: discards === undefined ? undefined : Number(discards) }, [command]);
+  askCommands({ title, warning, then, countedAt, discards: discards === undefined ? undefined : Number(discards),
+    premise: premise && JSON.parse(premise) }, [command]);
 }
 
 /** @param {string} name */

@@ -51,10 +51,10 @@ function channelFinding(c) {
   const why = link('log', { match: c.name }, 'Why?'), doubt = c.inDoubt ? ' Its last batch is in doubt until it reconnects.' : '';
   if (c.stalled) {
     return finding('bad', 'Waiting for the partner', `${c.partner} has not confirmed the last batch of ${c.name}. A full or disabled queue there ` +
-      'pauses the receiver; see its channel status and error log.');
+      'can pause the receiver; see its channel status and error log.');
   }
   if (c.status === 'STOPPED') return finding('bad', 'Channel stopped', `${c.name} is stopped.${doubt}`, why, startChannel(c.name));
-  if (c.status === 'INACTIVE') return finding('bad', 'Channel not running', `${c.name} has not been started.${doubt}`, startChannel(c.name));
+  if (c.status === 'INACTIVE') return finding('bad', 'Channel not running', `${c.name} is inactive.${doubt}`, startChannel(c.name));
   if (c.status === 'RETRYING') return retryFinding(c, why, doubt);
   return finding('warn', `Channel ${c.status.toLowerCase()}`, `${c.name} is not sending yet.${doubt}`, why);
 }
@@ -73,12 +73,13 @@ function channelFindings(q, senders) {
 
 /** @param {Queue} q @param {string} problem @returns {Node[]} */
 function remediesFor(q, problem) {
-  /** @param {string} label @param {string} attribute */
-  const alter = (label, attribute) => [commandButton(label, `ALTER QLOCAL(${quote(q.name)}) ${attribute}`)];
+  /** @param {string} label @param {string} attribute @param {'maxDepth' | 'maxBytes'} [field] The limit that it doubles. */
+  const alter = (label, attribute, field) => [commandButton(label, `ALTER QLOCAL(${quote(q.name)}) ${attribute}`,
+    { premise: field && { queue: q.name, field, value: q[field] } })];
   switch (problem) {
     case 'Full':
-    case 'Nearly full': return alter('Double MAXDEPTH', `MAXDEPTH(${Math.min(Math.max(2 * q.maxDepth, 1), 999999999)})`);
-    case 'Size limit': return alter('Double MAXFSIZE', `MAXFSIZE(${doubledMaxFSize(q)})`);
+    case 'Nearly full': return alter('Double MAXDEPTH', `MAXDEPTH(${Math.min(Math.max(2 * q.maxDepth, 1), 999999999)})`, 'maxDepth');
+    case 'Size limit': return alter('Double MAXFSIZE', `MAXFSIZE(${doubledMaxFSize(q)})`, 'maxBytes');
     case 'Get disabled': return alter('Enable gets', 'GET(ENABLED)');
     case 'Put disabled': return alter('Enable puts', 'PUT(ENABLED)');
     case 'Dead letters': return [h('button', { type: 'button', 'data-retry': '' }, 'Retry dead letters…')];

@@ -21,8 +21,24 @@ export function duration(seconds) {
   return `${Math.round(seconds / 86400)} days`;
 }
 
-/** Formats as local YYYY-MM-DD hh:mm:ss. @param {string | number} time */
-export function dateTime(time) {
-  const date = new Date(time);
-  return new Date(date.getTime() - date.getTimezoneOffset() * 60000).toISOString().slice(0, 19).replace('T', ' ');
+/** The zone of all times in the console. */
+export const ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+const MINUTE = 60000, DAY = 86400000;
+
+/** The milliseconds by which local time is ahead of UTC. @param {number} time */
+export const zoneOffset = time => -new Date(time).getTimezoneOffset() * MINUTE;
+
+/** Formats as local YYYY-MM-DD hh:mm:ss. It adds the offset if the clocks show that time twice. @param {string | number} when */
+export function dateTime(when) {
+  const time = new Date(when).getTime(), offset = zoneOffset(time);
+  const text = new Date(time + offset).toISOString().slice(0, 19).replace('T', ' ');
+  const isRepeated = [time - DAY, time + DAY].map(zoneOffset).some(other => other !== offset && zoneOffset(time + offset - other) === other);
+  return isRepeated ? `${text}${offset < 0 ? '-' : '+'}${new Date(Math.abs(offset)).toISOString().slice(11, 16)}` : text;
 }
+
+/** Converts the times in a sentence of the queue manager, which are in UTC. @param {string} text */
+export const withLocalTimes = text => text.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d(?::\d\d(?:\.\d+)?)?) UTC/g, (_, day, clock) => {
+  const local = dateTime(`${day}T${clock}Z`);
+  return local.slice(0, 11 + Math.min(clock.length, 8)) + clock.slice(8) + local.slice(19);
+});

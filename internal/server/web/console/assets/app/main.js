@@ -5,6 +5,7 @@ import { onCommandButton } from './command.js';
 import { connectionsView } from './connections.js';
 import { h } from './dom.js';
 import { flowsView, flowView } from './flows.js';
+import { ZONE } from './format.js';
 import { historyView } from './history.js';
 import { logView } from './log.js';
 import { manualView } from './manual.js';
@@ -36,6 +37,7 @@ const sections = [
 ];
 const tabs = sections.map(({ label, key, views }, i) =>
   h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': key ?? i, title: `Shortcut: ${key ?? i}` }, label));
+const footer = h('footer', { class: 'muted' }, h('small', {}, `Times are in ${ZONE}.`));
 let view = new View('', new URLSearchParams());
 
 function navigate() {
@@ -46,7 +48,7 @@ function navigate() {
   document.querySelector('dialog')?.close();
   view.element.remove();
   view = new View(name, new URLSearchParams(location.hash.slice(1 + name.length)));
-  document.body.append(view.element);
+  footer.before(view.element);
   sections[index].views[name](view);
 }
 
@@ -71,7 +73,7 @@ async function logOut() {
   location.reload();
 }
 
-document.body.append(view.element);
+document.body.append(view.element, footer);
 await view.attempt(openSession);
 document.body.prepend(h('header', {},
   h('img', { src: 'login/icon.svg', alt: 'qmgrd', width: 26, height: 26 }), h('strong', {}, session.manager),

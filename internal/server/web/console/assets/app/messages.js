@@ -41,7 +41,8 @@ async function getPage(query, pager) {
 /** @param {string} queue @param {Message[]} messages @param {CheckedMessages} checked */
 const messageTable = (queue, messages, checked) => table('Messages', messages, [
   ['Select', m => checked.box(m)],
-  ['Put time', m => link('message', { queue, messageId: m.id, token: m.token }, m.putTime ? timestamp(m.putTime) : 'Not set')],
+  ['Put time', m => link('message', { queue, messageId: m.id, token: m.token, carriedId: m.carriedId },
+    m.putTime ? timestamp(m.putTime) : 'Not set')],
   ['Data', m => (m.binary ? badge('muted', 'Binary') : h('code', {}, m.body, m.truncated && '…'))],
   ['Destination', m => [m.destination, m.reason && ' ', m.reason && badge('bad', m.reason)]],
   ['Bytes', m => number(m.length), 'number'],

@@ -2,7 +2,7 @@
 import { ApiError, display, get, queryString, session } from './api.js';
 import { arrange } from './attribute-groups.js';
 import { changeList } from './changes.js';
-import { commandButton, quote, runCommand, withMessages } from './command.js';
+import { commandButton, quote, runCommand, subscriptionDeletion, withMessages } from './command.js';
 import { askWithConsequences } from './consequences.js';
 import { h } from './dom.js';
 import { KINDS, knownKind } from './objects.js';
@@ -133,9 +133,8 @@ async function createForm(kind, chosen) {
   return element;
 }
 
-/** @param {string} kind */
-const deletionWarning = kind =>
-  (kind === 'sub' ? 'The subscription is deleted, with the publications on its managed queue.' : 'The definition is deleted.');
+/** @param {string} kind @param {import('./api.js').Row} row */
+const deletionWarning = (kind, row) => (kind === 'sub' ? subscriptionDeletion(row.destclas !== 'PROVIDED') : 'The definition is deleted.');
 
 /** Returns 0 if the user cannot display the queue; a refused deletion then gives the number. @param {string} queue */
 async function depthOf(queue) {
@@ -159,7 +158,7 @@ async function alterForm(kind, name, id, chosen) {
   const discards = kind === 'sub' && row.destclas !== 'PROVIDED' ? await depthOf(row.dest) : undefined;
   const remove = kind !== 'qmgr' && commandButton(withMessages(discards ? 'Delete subscription' : 'Delete', discards),
     `DELETE ${subscription || identity(kind, name, undefined)}${channelTable}`,
-    { warning: deletionWarning(kind), discards, then: `#objects${queryString({ kind })}` });
+    { warning: deletionWarning(kind, row), discards, then: `#objects${queryString({ kind })}` });
   const alter = `ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, isCopy = row.qsgdisp === 'COPY';
   const element = form(() => submit(alter, fields, undefined),
     isCopy && h('p', { class: 'muted' }, `This is the copy on ${session.manager} of a definition of the queue-sharing group.`),

@@ -1,7 +1,7 @@
 // The state of the queue manager as a whole.
 import { get } from './api.js';
 import { h, update } from './dom.js';
-import { effectList, nested, problemBadge } from './findings.js';
+import { effectList, hasEnded, nested, problemBadge, remedyFor } from './findings.js';
 import { bytes, count, dateTime, duration, number } from './format.js';
 import { helpLink } from './manual.js';
 import { supportBar } from './support.js';
@@ -34,7 +34,7 @@ export function overviewView(view) {
     return () => {
       traffic.add(queues);
       update(content, note(`${status.status} · Started ${dateTime(o.started)} · qmgrd ${o.version}`),
-        findingTable(nested(o.findings)), traffic.charts(),
+        ...findingTables(nested(o.findings)), traffic.charts(),
         columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(o, status)));
     };
   });
@@ -58,13 +58,17 @@ function subject({ kind, name }) {
   return name;
 }
 
-/** @param {Finding[]} findings */
-const findingTable = findings => table('Needs attention', findings, [
-  ['Needs attention', problemBadge],
+/** @param {string} title @param {Finding[]} findings */
+const findingTable = (title, findings) => table(title, findings, [
+  [title, f => (hasEnded(f) ? badge('muted', f.problem) : problemBadge(f))],
   ['Where', f => [subject(f), h('small', {}, f.kind)]],
-  ['Cause', f => [f.cause, effectList(f, subject)]],
+  ['Cause', f => [f.cause, ' ', remedyFor(f), effectList(f, subject)]],
   ['Manual', helpLink],
 ], 'No queue, channel or application needs attention.');
+
+/** @param {Finding[]} findings */
+const findingTables = findings => [findingTable('Needs attention', findings.filter(f => !hasEnded(f))),
+  findings.some(hasEnded) && findingTable('Not seen in the last minute', findings.filter(hasEnded))];
 
 /** @param {string} text @param {Child} [warning] */
 const headline = (text, warning) => h('p', { class: 'bar' }, h('strong', { class: 'headline' }, text), warning);

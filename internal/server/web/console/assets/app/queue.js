@@ -29,6 +29,8 @@ function state(view, name, clear) {
   const element = stack(), traffic = new Traffic();
   /** @type {Set<string>} */
   const denied = new Set();
+  /** @type {boolean | undefined} */
+  let existed;
   const retryAll = async () => askRetry(name, await countQueue(name));
   element.addEventListener('click', ({ target }) => {
     if (target instanceof HTMLElement && 'retry' in target.dataset) view.attempt(retryAll);
@@ -42,7 +44,10 @@ function state(view, name, clear) {
     return () => {
       const q = page.queues.find(queue => queue.name === name);
       update(clear, q && clearQueue(name, q.depth));
-      if (!q) return update(element);
+      const hasChanged = existed === !q;
+      existed = !!q;
+      if (hasChanged) view.refresh(); // the listed messages were those of another queue
+      if (!q) return update(element, h('p', { class: 'notice warn' }, `There is no local queue ${name} that you may display.`));
       traffic.add(page);
       const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
         sizeText(q), readElsewhere(q)];

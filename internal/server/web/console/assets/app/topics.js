@@ -2,7 +2,7 @@
 import { ApiError, get, queryString } from './api.js';
 import { branchCard, branchTable, offerRemedy, retainedLoader, selectedTopicsCard } from './branches.js';
 import { chart } from './chart.js';
-import { closeConnection, commandButton, quote, withMessages } from './command.js';
+import { closeConnection, commandButton, quote, subscriptionDeletion, withMessages } from './command.js';
 import { h, update } from './dom.js';
 import { dateTime, duration, number, visible } from './format.js';
 import { Pager } from './pager.js';
@@ -207,7 +207,7 @@ const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor
 /** @param {Subscription} s @param {boolean} frees Deleting it can free its topic. */
 const subscription = (s, frees) => withCommand(`${visible(s.filter)} (${subscriptionUse(s)})`,
   frees && s.durable && !s.proxyFor && commandButton(withMessages('Delete subscription', s.backlog), `DELETE SUB(${quote(s.name)})`,
-    { warning: 'The subscription is deleted, with the publications on its managed queue.', discards: s.backlog }));
+    { warning: subscriptionDeletion(s.backlog !== undefined), discards: s.backlog }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
 function topicCard({ self: u }) {

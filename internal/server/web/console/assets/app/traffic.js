@@ -13,6 +13,8 @@ import { columns, stack } from './widgets.js';
  */
 
 const SHOWN_MS = 3600000;
+/** After a longer pause between two refreshes, the line has a break. */
+const MAX_PAUSE_MS = 60000;
 
 export class Traffic {
   /** @type {Record<'depth' | 'puts' | 'gets', import('./chart.js').Point[]>} */
@@ -21,6 +23,8 @@ export class Traffic {
   #last;
   /** @type {Map<string, Queue>} */
   #earlier = new Map();
+  /** @type {number[]} The times at which a line begins anew. */
+  #breaks = [];
   #seconds = 1;
   #hasHistory = false;
   /** The user may not browse one of the queues, and so has no history of them. */
@@ -29,8 +33,8 @@ export class Traffic {
   /** Starts the charts with the queue manager's history, once. @param {import('./api.js').Query} query */
   async loadHistory(query) {
     if (this.#hasHistory) return;
-    const { restricted = false, ...points } = await get('qmgrd/queues/history', query);
-    if (!this.#hasHistory) this.#points = points;
+    const { restricted = false, starts = [], ...points } = await get('qmgrd/queues/history', query);
+    if (!this.#hasHistory) [this.#points, this.#breaks] = [points, starts];
     this.#hasHistory = true;
     this.restricted = restricted;
   }
@@ -41,6 +45,7 @@ export class Traffic {
     this.#last = page;
     this.#points.depth.push([page.time, page.depth]);
     if (!last) return;
+    if (page.time - last.time > MAX_PAUSE_MS) this.#breaks.push(page.time);
     this.#seconds = Math.max(1, page.time - last.time) / 1000;
     this.#earlier = new Map(last.queues.map(q => [q.name, q]));
     for (const key of /** @type {const} */ (['puts', 'gets'])) {
@@ -57,10 +62,11 @@ export class Traffic {
   }
 
   charts() {
-    const { depth, puts, gets } = this.#points;
+    const { depth, puts, gets } = this.#points, breaks = this.#breaks;
     const charts = columns(
-      chart('Depth', { label: 'queued', tone: 'accent', points: depth }),
-      chart('Messages per second', { label: 'in', tone: 'accent', points: puts }, { label: 'out', tone: 'good', points: gets }));
+      chart('Depth', { label: 'queued', tone: 'accent', points: depth, breaks }),
+      chart('Messages per second', { label: 'in', tone: 'accent', points: puts, breaks },
+        { label: 'out', tone: 'good', points: gets, breaks }));
     if (!this.restricted) return charts;
     return stack(charts, h('p', { class: 'muted' }, 'The charts begin when you open this page. Their history needs BROWSE authority over all of these queues.'));
   }

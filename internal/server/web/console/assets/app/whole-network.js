@@ -1,5 +1,5 @@
 // Shows what every queue manager of the network reports, as qmgrd network does.
-import { send } from './api.js';
+import { send, session } from './api.js';
 import { h, svg, update } from './dom.js';
 import { findingBlock, nested } from './findings.js';
 import { count, dateTime, duration, number } from './format.js';
@@ -103,8 +103,9 @@ function backlog(l) {
 /** Lists what is wrong on one queue manager, if anything is. @param {Manager} m */
 function findingCard(m) {
   const notes = [m.reason, m.partial && 'You are not an administrator there, and see only what you may display.'].filter(Boolean);
-  const content = [...notes.map(text => h('p', { class: 'wrap' }, text)), ...nested(m.findings).map(f => findingBlock(f)),
-    ...nested(m.recent, m.findings).map(f => findingBlock(f, true))];
+  const content = [...notes.map(text => h('p', { class: 'wrap' }, text)),
+    ...nested(m.findings).map(f => findingBlock(f, { local: m.name === session.manager })),
+    ...nested(m.recent, m.findings).map(f => findingBlock(f, { past: true }))];
   return content.length > 0 && h('section', { class: 'card stack', 'aria-label': `Findings of ${m.name}` },
     bar(h('h3', {}, m.name), badge(TONES[m.state], m.state)), ...content);
 }
