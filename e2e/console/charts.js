@@ -30,8 +30,9 @@ const varint = n => (n < 128 ? [n] : [n % 128 + 128, ...varint(Math.floor(n / 12
 
 /** Encodes a block with one sample of queue Q, as docs/format/history.md describes. @param {number} time @param {number} length */
 function block(time, length, sequence = 0, isLast = false) {
+  const queue = [depthAt(time), length / 500, length / 1000, 0, 1, 'Q'.charCodeAt(0)];
   const highest = time === BURST ? [5000, 0, 0, 1, 1, 0] : [];
-  const payload = Buffer.from([time * 1000, length * 1000, 1, 0, depthAt(time), length / 500, length / 1000, 0, 1, 81, ...highest].flatMap(varint));
+  const payload = Buffer.from([time * 1000, length * 1000, 1, 0, ...queue, ...highest].flatMap(varint));
   const header = Buffer.alloc(60);
   header.write('QMH\x01');
   [Number(isLast), sequence, payload.length].forEach((n, i) => header.writeUInt32LE(n, 4 + 4 * i));

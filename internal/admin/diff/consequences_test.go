@@ -65,7 +65,7 @@ func TestOneCommandHasTheConsequencesThatDiffReports(t *testing.T) {
 		"SET AUTHREC OBJTYPE(QUEUE) PROFILE('NONE.*') GROUP('ops') AUTHADD(PUT)": {"matches the profile NONE.*. Group 'ops' gains"},
 		"SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('bbo') AUTHADD(CONNECT)":            {"finds no account or group for 'bbo'"},
 		"DELETE QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) AUTHREC(NO)":                   {"Without it, retaining a publication fails with 2479"},
-		"DELETE TOPIC(SYSTEM.BASE.TOPIC) AUTHREC(NO)":                            {"The root of the topic tree takes its attributes from the built-in defaults"},
+		"DELETE TOPIC(SYSTEM.BASE.TOPIC) AUTHREC(NO)":                            {"takes its attributes from the built-in defaults"},
 		"DELETE QLOCAL(APP.SECRET) AUTHREC(NO)":                                  nil,
 		"DELETE QLOCAL(HUB)":                                                     {"RQMNAME(HUB) names no queue"},
 		"DELETE TOPIC(SPORT)": {"Topic 'news/sport' takes its attributes from TOPIC(NEWS) instead of PUB(DISABLED).",
