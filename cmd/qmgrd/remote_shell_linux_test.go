@@ -94,6 +94,9 @@ func TestRemoteShellHasTheLocalFeatures(t *testing.T) {
 		{`\tree prices`, "kept by retained publication", "kept by retained publication"},
 		{`\network`, "QM1", "QM1"},
 		{`\explain ALIAS`, "the put would succeed", "user monitor lacks PUT"},
+		{`\browse orders --count 1`, "first", "MQRC_NOT_AUTHORIZED"},
+		{`\browse 'orders'`, "MQRC_UNKNOWN_OBJECT_NAME", "MQRC_"},
+		{`\browse`, "needs the name of a queue", "needs the name of a queue"},
 		{`\i same.mqsc`, "AMQ8008I", "AMQ8135E"},
 		{`? 2035`, "MQRC_NOT_AUTHORIZED", "MQRC_NOT_AUTHORIZED"},
 		{`DISPLAY QLOCAL('orders')`, "Did you mean ORDERS", "Did you mean ORDERS"},
@@ -104,6 +107,14 @@ func TestRemoteShellHasTheLocalFeatures(t *testing.T) {
 		}
 		if got := monitor.enter(c.line); !strings.Contains(got, c.showsMonitor) {
 			t.Errorf("%s as a read-only user: %q", c.line, got)
+		}
+	}
+	for _, shell := range []*onTerminal{local, remote} {
+		shell.expect("\\top\r", "ORDERS")
+		shell.expect("q", beginsLine)
+		shell.expect("\\browse ORDERS --wait 1h\r", "second")
+		if got := shell.expect("\x03", beginsLine); strings.Contains(got, "failed") {
+			t.Errorf("after Ctrl-C: %q", got)
 		}
 	}
 	remote.expect("dis ql(ORD\t", "QM1@ops> dis ql(ORDERS)")

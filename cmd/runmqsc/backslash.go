@@ -37,6 +37,8 @@ const shellHelp = `\dq[+] [NAME]              list the queues with their depth; 
 \tree [TOPIC]              show the largest branches, and what keeps them
 \explain QUEUE|--topic STR show what a put would do, as qmgrd explain does
 \network [SECONDS]         draw the other queue managers, with their problems
+\top [FLAGS]               watch the queues and channels, as qmgrd top does
+\browse QUEUE [FLAGS]      show the messages of a queue, as qmgrd browse does
 \connect QM                switch to another local queue manager, or to @CONTEXT
 \e [FILE]                  edit the last command, or a script, and run it
 \i FILE                    run a script
@@ -154,6 +156,8 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 		s.query(tt, func() { err = s.explain(ctx, arg) })
 	case name == "network":
 		s.query(tt, func() { err = s.network(ctx, arg) })
+	case name == "top", name == "browse":
+		err = s.qmgrd(ctx, name, arg)
 	case name == "connect":
 		err = s.connect(ctx, arg)
 		if err != nil && tt.InScript() { // the commands that follow are meant for the other queue manager

@@ -89,15 +89,7 @@ func (s *session) runEditor(ctx context.Context, name string) (saved bool, err e
 	before, _ := os.Stat(name) // the editor may create it
 	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+editor+` "$1"`, "sh", name)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it must restore the terminal
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.in, s.out, s.err
-	if terminal, ok := s.in.(*os.File); ok && s.screen() == nil { // the report goes to a pipe or a file, and the editor must not
-		cmd.Stdout = terminal
-	}
-	keys := make(chan os.Signal, 1) // these keys are for the editor
-	signal.Notify(keys, os.Interrupt, syscall.SIGQUIT)
-	defer signal.Stop(keys)
-	if err := cmd.Run(); err != nil {
+	if err := s.runOnTerminal(cmd); err != nil {
 		return false, fmt.Errorf("the editor %s failed, so nothing was run: %w; VISUAL or EDITOR chooses another", editor, err)
 	}
 	after, err := os.Stat(name)
@@ -106,4 +98,17 @@ func (s *session) runEditor(ctx context.Context, name string) (saved bool, err e
 		fmt.Fprintln(s.err, "Nothing was saved, so nothing was run.")
 	}
 	return saved, nil
+}
+
+// runOnTerminal leaves the terminal to another program until that ends.
+func (s *session) runOnTerminal(cmd *exec.Cmd) error {
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it must restore the terminal
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.in, s.out, s.err
+	if terminal, ok := s.in.(*os.File); ok && s.screen() == nil { // the report goes to a pipe or a file, and the program must not
+		cmd.Stdout = terminal
+	}
+	keys := make(chan os.Signal, 1) // these keys are for the program
+	signal.Notify(keys, os.Interrupt, syscall.SIGQUIT)
+	defer signal.Stop(keys)
+	return cmd.Run()
 }

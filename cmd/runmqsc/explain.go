@@ -20,18 +20,28 @@ import (
 
 var explainWord = regexp.MustCompile(`(?:'[^']*'|[^'\s])+`)
 
-// explainQuery reads the arguments of \explain. As in MQSC, a queue's name is folded to upper case unless it is quoted.
-func explainQuery(arg string) (url.Values, error) {
+// splitWords splits the arguments of a shell command at blanks outside quotes. It keeps the quotes.
+func splitWords(arg string) ([]string, error) {
 	if strings.Count(arg, "'")%2 == 1 {
 		return nil, errors.New("a quote is not closed")
 	}
-	unquote := func(word string) string {
-		if inner, quoted := strings.CutPrefix(word, "'"); quoted && strings.HasSuffix(inner, "'") {
-			return strings.ReplaceAll(inner[:len(inner)-1], "''", "'")
-		}
-		return word
+	return explainWord.FindAllString(arg, -1), nil
+}
+
+func unquote(word string) string {
+	if inner, quoted := strings.CutPrefix(word, "'"); quoted && strings.HasSuffix(inner, "'") {
+		return strings.ReplaceAll(inner[:len(inner)-1], "''", "'")
 	}
-	query, words := url.Values{}, explainWord.FindAllString(arg, -1)
+	return word
+}
+
+// explainQuery reads the arguments of \explain. As in MQSC, a queue's name is folded to upper case unless it is quoted.
+func explainQuery(arg string) (url.Values, error) {
+	words, err := splitWords(arg)
+	if err != nil {
+		return nil, err
+	}
+	query := url.Values{}
 	for i := 0; i < len(words); i++ {
 		option, isOption := strings.CutPrefix(words[i], "--")
 		name, value, hasValue := strings.Cut(option, "=")
