@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
@@ -85,8 +86,17 @@ func usageOf(e *cli.Env, c *cobra.Command) string {
 	defer c.SetOut(c.OutOrStdout())
 	c.SetOut(&text)
 	c.InitDefaultHelpFlag()
+	c.LocalFlags().VisitAll(hideOptionalValue)
+	c.InheritedFlags().VisitAll(hideOptionalValue)
 	new(cobra.Command).HelpFunc()(c, nil) // the default
 	return textwrap.Help(text.String(), e.Columns())
+}
+
+// hideOptionalValue keeps pflag from showing a switch as --json[=true|false]. It does that for a value with the method IsBoolFlag.
+func hideOptionalValue(flag *pflag.Flag) {
+	if flag.Value.Type() == "bool" {
+		flag.Value = struct{ pflag.Value }{flag.Value}
+	}
 }
 
 // commandHelp returns the help of a command or an MQ program, or "".

@@ -86,7 +86,7 @@ func (e *Env) Report(name string, err error) int {
 		code = ExitRefused
 	}
 	columns, _ := screenSize(e.Stderr)
-	fmt.Fprint(e.Stderr, textwrap.Each(name+": "+textfile.EscapeLines(e.withOwnerHint(err)), columns))
+	fmt.Fprint(e.Stderr, textwrap.Each(name+": "+textfile.EscapeLines(withOtherCase(e.withOwnerHint(err), err)), columns))
 	e.hintRemedy(err)
 	if missing, ok := errors.AsType[*qmdir.NoSuchError](err); ok {
 		if hint := contexts.ForgottenAt(missing.Name); hint != "" {
