@@ -24,7 +24,7 @@ func MessagesCommand(e *cli.Env) *cobra.Command {
 	c.AddCommand(countCommand(e),
 		repairCommand(e, "move", "moved", "move messages to another queue, in order and with their identifiers and context",
 			"qmgrd messages move QM1 ORDERS.BACKOUT --to ORDERS --all"),
-		repairCommand(e, "retry", "retried", "put dead letters on the queues that they were meant for",
+		repairCommand(e, "retry", "retried", "put dead letters on the queues that they were meant for, or on another",
 			"qmgrd messages retry QM1 DLQ --reason MQRC_Q_FULL --destination ORDERS"),
 		repairCommand(e, "delete", "deleted", "delete messages, and record that in the change log",
 			"qmgrd messages delete QM1 ORDERS --older-than 7d --dry-run"))
@@ -95,7 +95,7 @@ func repairCommand(e *cli.Env, action, participle, short, example string) *cobra
 	var all bool
 	c := r.command(action, short, example, func(c *cobra.Command, f api.Filter, qm string) error {
 		switch filtered := f != (api.Filter{}); {
-		case action == "move" && r.To == "":
+		case (action == "move" || c.Flags().Changed("to")) && strings.TrimSpace(r.To) == "":
 			return errors.New("name the destination with --to QUEUE")
 		case all && filtered:
 			return errors.New("--all cannot be combined with a filter")
@@ -110,8 +110,11 @@ func repairCommand(e *cli.Env, action, participle, short, example string) *cobra
 	})
 	c.Flags().BoolVar(&all, "all", false, "select every message that is on the queue now")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the messages and open the queue and each destination, but change nothing")
-	if action == "move" {
+	switch action {
+	case "move":
 		c.Flags().StringVar(&r.To, "to", "", "the `queue` that receives the messages")
+	case "retry":
+		c.Flags().StringVar(&r.To, "to", "", "the `queue` that receives the messages, in place of the one in each dead-letter header")
 	}
 	return c
 }

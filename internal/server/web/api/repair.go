@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -91,7 +92,7 @@ func (c *Client) CountMessages(ctx context.Context, queue string, f Filter) (Tot
 type Repair struct {
 	Action      string // move, retry or delete
 	Queue, Mark string
-	To          string // the destination of a move
+	To          string // the destination of a move, or of a retry in place of those in the dead-letter headers
 	Refused     bool   // the filter of the count SelectsRefused
 	DryRun      bool   // only opens the queues, and reports the failures that this shows
 }
@@ -106,7 +107,11 @@ func (c *Client) Repair(ctx context.Context, r Repair) (*Totals, error) {
 	if r.Refused {
 		query.Set("refused", "yes")
 	}
-	return c.selectMessages(ctx, r.Action, query, selection)
+	totals, err := c.selectMessages(ctx, r.Action, query, selection)
+	if err != nil && strings.Contains(err.Error(), "a move, and only a move") { // release 0.10.0 refuses the destination of a retry
+		err = orOlderRelease(err, "MQWB9104E")
+	}
+	return totals, err
 }
 
 func (c *Client) selectMessages(ctx context.Context, action string, query url.Values, selection any) (*Totals, error) {

@@ -10,35 +10,86 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
+// A selection that has one segment of a logical message has them all, because no queue could assemble a message that has been split.
+
+// logicalMessages returns the segments of each logical message on the queue, in delivery order.
+func (b *bulk) logicalMessages() map[qmgr.LogicalMessage][]mqi.Token {
+	messages := map[qmgr.LogicalMessage][]mqi.Token{}
+	for token, message := range b.queue.Segments() {
+		if b.mark == nil || b.mark.has(token) {
+			messages[message] = append(messages[message], token)
+		}
+	}
+	return messages
+}
+
 // matchingSegments returns every segment of each logical message of which the filter accepts a segment.
-// A filter selects them all, because no queue could assemble a message that has been split.
 func (b *bulk) matchingSegments(ctx context.Context) (map[mqi.Token]bool, error) {
 	if b.Filter == (api.Filter{}) {
 		return nil, nil
 	}
-	segments, matches := map[mqi.Token]qmgr.LogicalMessage{}, map[qmgr.LogicalMessage]bool{}
-	for token, message := range b.queue.Segments() {
-		if !b.mark.has(token) {
-			continue
-		}
-		segments[token] = message
-		if matches[message] {
-			continue
-		}
-		b.selectToken(token, &b.filter)
-		m, err := b.nextAs(ctx, b.filter.size(), console.Decode)
-		if err != nil && !exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+	selected := map[mqi.Token]bool{}
+	for _, segments := range b.logicalMessages() {
+		matches, err := b.acceptsAny(ctx, segments)
+		if err != nil {
 			return nil, err
 		}
-		matches[message] = err == nil && b.filter.accepts(m)
-	}
-	selected := map[mqi.Token]bool{}
-	for token, message := range segments {
-		if matches[message] {
-			selected[token] = true
+		for _, token := range segments {
+			selected[token] = matches
 		}
 	}
 	return selected, nil
+}
+
+func (b *bulk) acceptsAny(ctx context.Context, tokens []mqi.Token) (bool, error) {
+	for _, token := range tokens {
+		b.selectToken(token, &b.filter)
+		m, err := b.nextAs(ctx, b.filter.size(), console.Decode)
+		if err != nil && !exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+			return false, err
+		}
+		if err == nil && b.filter.accepts(m) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// withOtherSegments replaces the first chosen segment of each logical message with all of its segments, and leaves out the later ones.
+func (b *bulk) withOtherSegments(ctx context.Context, chosen []chosenMessage) ([]chosenMessage, error) {
+	if err := b.queue.Sync(); err != nil {
+		return nil, err
+	}
+	segmentsOf := map[mqi.Token][]mqi.Token{}
+	for _, segments := range b.logicalMessages() {
+		for _, token := range segments {
+			segmentsOf[token] = segments
+		}
+	}
+	if len(segmentsOf) == 0 {
+		return chosen, nil
+	}
+	var whole []chosenMessage
+	added := map[mqi.Token]bool{} // by the first segment
+	for _, one := range chosen {
+		if err := b.choose(one); err != nil {
+			return nil, err
+		}
+		_, err := b.nextAs(ctx, 0, console.Outline) // the token of a request counts only together with its MsgId
+		if err != nil && !exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+			return nil, err
+		}
+		switch segments := segmentsOf[b.token]; {
+		case err != nil, segments == nil:
+			whole = append(whole, one)
+		case !added[segments[0]]:
+			added[segments[0]] = true
+			for _, token := range segments {
+				whole = append(whole, chosenMessage{segment: &token})
+			}
+		}
+	}
+	return whole, nil
 }
 
 // selectToken makes the next browse read one message, if the identifiers and the selector of a filter match it.
