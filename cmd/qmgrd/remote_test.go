@@ -231,6 +231,10 @@ var remoteCommands = []remoteCommand{
 	{line: "qmgrd messages retry QM WORK --all", refill: true, shows: "MQRC_DLH_ERROR", code: 10},
 	{line: "qmgrd messages delete QM WORK --text work", refill: true, shows: "Deleted 1 message"},
 	{line: "runmqsc QM", stdin: "MOVE QLOCAL(WORK) TOQLOCAL(FLOW.OUT) TYPE(ADD)\n", refill: true, shows: "AMQ8991I"},
+	{line: "qmgrd messages retry QM WORK --all --to FLOW.OUT", refill: true, shows: "MQRC_DLH_ERROR", code: 10},
+	{line: "qmgrd user add QM guest -g guests", stdin: remotePassword + "\n", shows: "saved", varies: `QM1|@ops`},
+	{line: "qmgrd user list QM", shows: "USER(guest) GROUPS(guests)"},
+	{line: "qmgrd user delete QM nobody", shows: "nobody", code: 10, varies: `qmgrd: .*`},
 	{line: "qmgrd log QM", shows: "AMQ8003I", varies: `(?s)AMQ8003I.*`},
 	{line: "qmgrd put QM WORK --json", stdin: "a\nb\n", shows: "messageId", varies: `[0-9a-fA-F]{48}`},
 	{line: "qmgrd put QM CLOSED", stdin: "a\n", shows: "2051", code: 10},
@@ -310,7 +314,7 @@ func TestLocalCommandsRefuseAContext(t *testing.T) {
 	r := newRemoteRig(t)
 	before := r.link.Bytes()
 	for _, line := range []string{"create @ops", "start @ops", "start @ops --create --detach", "stop @ops", "delete @ops", "check @ops",
-		"check @ops --security", "user list @ops", "user add @ops name", "trn list @ops", "standalone @ops --accept-loss",
+		"check @ops --security", "trn list @ops", "standalone @ops --accept-loss",
 		"mark-restored @ops", "group leave @ops", "recovery switch @ops", "setmqaut -m @ops -t qmgr -p ops +connect",
 		"dspmqaut -m @ops -t qmgr -p ops"} {
 		if got := r.run("qmgrd "+line, remotePassword); got.code == 0 || !strings.Contains(got.stderr, "a queue manager on this machine") {

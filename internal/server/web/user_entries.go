@@ -40,11 +40,7 @@ func (s *Server) getUserEntries(w http.ResponseWriter, _ *http.Request) error {
 	if err != nil {
 		return err
 	}
-	entries := []api.UserEntry{}
-	for _, u := range users.List() {
-		entries = append(entries, api.UserEntry{Name: u.Name, Groups: u.Groups})
-	}
-	exchange.WriteJSON(w, http.StatusOK, entries)
+	exchange.WriteJSON(w, http.StatusOK, api.EntriesOf(users.List()))
 	return nil
 }
 

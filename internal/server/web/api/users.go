@@ -20,6 +20,15 @@ type UserEntry struct {
 	Groups []string `json:"groups"`
 }
 
+// EntriesOf leaves out the password hashes.
+func EntriesOf(users []auth.User) []UserEntry {
+	entries := make([]UserEntry, len(users))
+	for i, u := range users {
+		entries[i] = UserEntry{Name: u.Name, Groups: append([]string{}, u.Groups...)}
+	}
+	return entries
+}
+
 // UserChange adds a user, or changes one.
 type UserChange struct {
 	Name     string    `json:"name"`
