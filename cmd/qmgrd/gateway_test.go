@@ -22,6 +22,15 @@ import (
 
 // addGateway adds the context @gw, which passes through Go's reverse proxy. before may change a request, or answer it and return false.
 func (r *remoteRig) addGateway(before func(http.ResponseWriter, *http.Request) bool) {
+	r.addGatewayWith(func(w http.ResponseWriter, req *http.Request, proxy http.Handler) {
+		if before(w, req) {
+			proxy.ServeHTTP(w, req)
+		}
+	})
+}
+
+// addGatewayWith is addGateway for a gateway that decides itself when to call the proxy.
+func (r *remoteRig) addGatewayWith(serve func(w http.ResponseWriter, req *http.Request, proxy http.Handler)) {
 	pem, err := os.ReadFile(filepath.Join(r.data, "QM1/https/tls.crt"))
 	if err != nil {
 		r.t.Fatal(err)
@@ -33,10 +42,7 @@ func (r *remoteRig) addGateway(before func(http.ResponseWriter, *http.Request) b
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	cert := authtest.NewCA(r.t).Issue("gateway", nil)
 	address, _ := standInServer(r.t.(*testing.T), cert, func(w http.ResponseWriter, req *http.Request) {
-		req = req.Clone(req.Context())
-		if before(w, req) {
-			proxy.ServeHTTP(w, req)
-		}
+		serve(w, req.Clone(req.Context()), proxy)
 	})
 	r.must(fmt.Sprintf("qmgrd context add gw --url %s --user ops --password-file password --fingerprint %s", address,
 		tlsconfig.Fingerprint(&cert.Certificate)), "")

@@ -154,8 +154,9 @@ func TestBrokenLinkEndsAWaitingCommand(t *testing.T) {
 		running := r.start(cmd)
 		fmt.Fprint(input, c.input)
 		testnet.Eventually(t, c.line, func() bool { return strings.Contains(running.stdout.String()+running.stderr.String(), c.begun) })
-		r.link.Drop()
+		r.link.Cut()
 		got := running.wait()
+		r.link.Heal()
 		if got.code < 10 || !strings.Contains(got.stderr, "the connection to @ops") || !strings.Contains(got.stderr, c.outcome) {
 			t.Errorf("%s: %v", c.line, got)
 		}
@@ -181,8 +182,9 @@ func TestRemoteGetLosesNoUnprintedMessage(t *testing.T) {
 			return r.link.ReplyBytes() >= limit && get.stdout.String() != "" &&
 				!strings.Contains(r.mqsc("DISPLAY QSTATUS(Q) UNCOM"), "UNCOM(NO)")
 		})
-		r.link.Drop()
+		r.link.Cut()
 		got := get.wait()
+		r.link.Heal()
 		if got.code == 0 || !strings.Contains(got.stderr, "only messages that were printed have been removed") {
 			t.Errorf("exit code %d: %s", got.code, got.stderr)
 		}

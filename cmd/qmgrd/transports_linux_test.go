@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,19 +21,25 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// addNginx adds the context @nginx, which passes through nginx with its default settings.
-func (r *remoteRig) addNginx(t *testing.T) {
+// addNginx adds the context @nginx, which passes through nginx with its default settings. It returns the master process.
+func (r *remoteRig) addNginx(t *testing.T) *os.Process {
 	program, err := exec.LookPath("nginx")
 	if err != nil {
 		t.Skip("nginx is not installed")
 	}
 	cert, address := authtest.NewCA(t).Issue("gateway", nil), testnet.FreeAddr(t)
+	sameUser := ""
+	if os.Geteuid() == 0 { // or the workers could not reach the test's directory
+		sameUser = "user root;"
+	}
 	r.write("gateway.pem", cert.PEM)
-	r.write("nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
+	r.write("nginx.conf", fmt.Sprintf(`daemon off; %s pid nginx.pid; events {}
 http { access_log off; ssl_certificate gateway.pem; ssl_certificate_key gateway.pem;
 client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
-server { listen %s ssl; location / { proxy_pass https://%s; } } }`, address, r.https))
-	nginx := r.start(exec.CommandContext(t.Context(), program, "-p", r.home, "-e", "stderr", "-c", "nginx.conf"))
+server { listen %s ssl; location / { proxy_pass https://%s; } } }`, sameUser, address, r.https))
+	cmd := exec.CommandContext(t.Context(), program, "-p", r.home, "-e", "stderr", "-c", "nginx.conf")
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // the master ends its workers
+	nginx := r.start(cmd)
 	t.Cleanup(func() { t.Log(nginx.wait().stderr) })
 	testnet.Eventually(t, "nginx", func() bool {
 		conn, err := net.Dial("tcp", address)
@@ -39,6 +47,7 @@ server { listen %s ssl; location / { proxy_pass https://%s; } } }`, address, r.h
 	})
 	r.must(fmt.Sprintf("qmgrd context add nginx --url %s --user ops --password-file password --fingerprint %s", address,
 		tlsconfig.Fingerprint(&cert.Certificate)), "")
+	return cmd.Process
 }
 
 // everyKind is a file for dmpmqmsg with a plain, a grouped, a segmented, an EBCDIC and an empty message.

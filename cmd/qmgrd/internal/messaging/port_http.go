@@ -3,6 +3,7 @@ package messaging
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -62,14 +63,25 @@ func (p *httpPort) Put(r api.PutRequest, from source, ids io.Writer) (putCount, 
 	return count, err
 }
 
-func (p *httpPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
+func (p *httpPort) Take(r api.GetRequest, to api.Receiver) (taken api.Taken, err error) {
 	p.queue = r.Queue
-	return p.client.Get(p.e.Ctx, r, to)
+	p.receive(func(ctx context.Context) { taken, err = p.client.Get(ctx, r, to) })
+	return taken, err
 }
 
 func (p *httpPort) Request(r api.Request, body []byte, to api.Receiver) (replies int, kept string, err error) {
 	p.queue = r.Queue
-	return p.client.Request(p.e.Ctx, r, body, to)
+	p.receive(func(ctx context.Context) { replies, kept, err = p.client.Request(ctx, r, body, to) })
+	return replies, kept, err
+}
+
+// receive runs a request that gets messages.
+func (p *httpPort) receive(request func(context.Context)) {
+	if p.client.Remote() {
+		closedBySignal(p.e.Ctx, request)
+	} else {
+		request(p.e.Ctx)
+	}
 }
 
 func (p *httpPort) Close(result error) error { return withOtherCase(p.e, p.client, p.queue, result) }
