@@ -169,6 +169,8 @@ func (c *caller) readComplete(resp *http.Response) error {
 		return nil
 	case resp.StatusCode == http.StatusGone, c.id != "":
 		return errGone
+	case Repeated(resp.Request): // an earlier attempt may have started the call
+		return errors.New(strings.TrimSpace(string(data)))
 	}
 	return &RefusedError{strings.TrimSpace(string(data))}
 }

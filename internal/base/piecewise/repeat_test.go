@@ -133,6 +133,25 @@ func TestOpeningIsNotRepeatedOnARestartedServer(t *testing.T) {
 	})
 }
 
+// The first attempt has run, so a refusal of the next must not say that the call never started.
+func TestDamagedRepeatOfAnOpeningIsTriedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, func(w http.ResponseWriter, r *http.Request) { Admit(r, "ann"); _, _ = io.Copy(w, r.Body) })
+		reply, _, err := postThrough(t, g.transport(roundTripper(func(r *http.Request) (*http.Response, error) {
+			switch g.requests.Load() {
+			case 0:
+				return mishaps["reply dropped"](g, r)
+			case 1:
+				r.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
+			}
+			return g.RoundTrip(r)
+		})), strings.NewReader("text"))
+		if err != nil || string(reply) != "text" {
+			t.Errorf("%q, %v", reply, err)
+		}
+	})
+}
+
 func TestNothingIsRepeatedForAnOldServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGateway(t, echo)
