@@ -476,6 +476,11 @@ func (x *bitStream) eval(m *machine) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
+	if n.Computed() != nil { // it has no bytes, so it is written from its elements
+		if err := m.memory.Expand(n); err != nil {
+			return Value{}, err
+		}
+	}
 	name := n.domainName()
 	embedded := n.Domain() == "" && family(name) == "XML" // the bytes lack the element's own tags
 	if data, have, ok := n.Source(); ok && !embedded && !slices.Contains(headerDomains, n.Domain()) && (o.CCSID == 0 || o.SameText(have)) {

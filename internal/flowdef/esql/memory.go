@@ -32,6 +32,9 @@ func (n *Node) Size() int64 {
 	size := n.bareSize() + n.value.size()
 	if n.extra != nil {
 		size += n.extra.weight
+		if x := n.extra.indexes; x != nil {
+			size += x.nameWeight + x.rowWeight
+		}
 	}
 	return size
 }

@@ -154,6 +154,7 @@ func (m *machine) among(n *Node, w *matcher) (found *Node, count int64, err erro
 func (m *machine) nth(n *Node, w *matcher, want int64) (*Node, int64) {
 	found, count, passed := n.nth(&w.nameTest, want)
 	m.work(passed)
+	m.memory.chargeIndex(n)
 	return found, count
 }
 
@@ -200,7 +201,11 @@ func (m *machine) all(p *path) ([]*Node, error) {
 	if n == nil || err != nil {
 		return nil, err
 	}
-	var out []*Node
+	return m.matching(n, &w), nil
+}
+
+// matching returns the children of n that pass a test.
+func (m *machine) matching(n *Node, w *matcher) (out []*Node) {
 	passed := int64(0)
 	for c := n.first; c != nil; c = c.next {
 		if passed++; w.matches(c) {
@@ -208,7 +213,7 @@ func (m *machine) all(p *path) ([]*Node, error) {
 		}
 	}
 	m.work(passed)
-	return out, nil
+	return out
 }
 
 // listParent finds the element whose children a path with [] means.

@@ -417,6 +417,7 @@ func (p *parser) selectExpr(the bool) expr {
 	p.back(fromEnd)
 	if p.accept("WHERE") {
 		s.where = p.expr()
+		s.equality = s.findEquality()
 	}
 	p.vars, p.scope = p.vars[:min(keep, len(p.vars))], scope
 	return result

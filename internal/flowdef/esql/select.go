@@ -38,20 +38,29 @@ func (x *selectExpr) join(m *machine, i int, visit func() (done bool, err error)
 		}
 		return visit()
 	}
-	nodes, err := m.all(x.from[i].of)
+	nodes, index, err := x.rowsAt(m, i)
 	if err != nil {
 		return false, err
 	}
-	for _, n := range nodes {
+	for at := index.next(m, 0); at < len(nodes); at = index.next(m, at+1) {
 		if err := m.turn(x.Pos); err != nil {
 			return false, err
 		}
-		m.vars[m.base+x.from[i].slot] = variable{node: n, moved: true}
+		m.vars[m.base+x.from[i].slot] = variable{node: nodes[at], moved: true}
 		if done, err := x.join(m, i+1, visit); done || err != nil {
 			return done, err
 		}
 	}
 	return false, nil
+}
+
+// rowsAt returns the rows of a FROM item, and their index or nil. A Spy must see each path that finds nothing, so it gets no index.
+func (x *selectExpr) rowsAt(m *machine, i int) ([]*Node, *rowIndex, error) {
+	if x.equality != nil && i == len(x.from)-1 && m.inv.Spy == nil {
+		return m.rowsOf(x.from[i], x.equality)
+	}
+	nodes, err := m.all(x.from[i].of)
+	return nodes, nil, err
 }
 
 // row makes one element of the result.
