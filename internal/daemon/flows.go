@@ -21,6 +21,7 @@ func (d *daemon) addFlows(f *features) error {
 		LookupEnv:   os.LookupEnv,
 		Forbidden:   d.isolation(),
 		NoAutoStart: d.opt.NoAutoStart,
+		NoFastPaths: d.cfg.NoFastPaths,
 		Traces:      &d.traces,
 		Observer:    d.spans.observer(),
 		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },

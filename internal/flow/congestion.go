@@ -46,6 +46,12 @@ func (w *worker) put(to mover.Destination, chosen bool, length int, call func() 
 		if !isBlockage(reason) {
 			return err
 		}
+		if w.earlier.isOpen() { // their puts may be what fills the queue
+			if err := w.settle(); err != nil {
+				return err
+			}
+			continue
+		}
 		failed := w.session.conn.FailedPut(to, reason, length)
 		draining := mover.Full(reason) && (failed.CopyWaits || w.flow.waitsFor(failed))
 		switch {

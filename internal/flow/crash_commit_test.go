@@ -80,19 +80,27 @@ func checkMixedWork(r *rig) {
 func TestKillAtEveryCommit(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	// Four replies, a fan-out, two timeouts, a poison message and two commits for the unknown reply. Some replies share a commit.
+	const flowCommits = 10 - 3
+	if commits := killAtEveryCommit(t, queueMixedWork, checkMixedWork); commits < flowCommits {
+		t.Errorf("there were only %d commits", commits)
+	}
+}
+
+// killAtEveryCommit prepares some work, and checks its results after a kill at each of its commits. It returns their number.
+func killAtEveryCommit(t *testing.T, prepare, check func(*rig)) (commits int) {
 	if killAt, err := strconv.Atoi(os.Getenv("FLOW_TEST_KILL_AT")); err == nil {
 		resume(t, os.Getenv("FLOW_TEST_DIR"), killAt, func(*rig) {})
-		return
+		t.SkipNow() // the parent process checks the results
 	}
 	template := t.TempDir()
 	scenario(t, "prepare", func(r *rig) {
 		r.useDisk()
-		queueMixedWork(r)
+		prepare(r)
 		r.close()
 		r.check(os.CopyFS(template, os.DirFS(r.dir)))
 		r.open()
 	})
-	const flowCommits = 10 // four replies, a fan-out, two timeouts, a poison message and two for the unknown reply
 	for commit := 1; !t.Failed(); commit++ {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, os.DirFS(template)); err != nil {
@@ -101,12 +109,13 @@ func TestKillAtEveryCommit(t *testing.T) {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), fmt.Sprint("FLOW_TEST_KILL_AT=", commit), "FLOW_TEST_DIR="+dir)
 		out, err := child.CombinedOutput()
-		if err == nil && commit > flowCommits {
-			return
+		if err == nil {
+			return commit - 1
 		}
 		if fmt.Sprint(err) != "signal: killed" {
 			t.Fatalf("no kill at commit %d: %v\n%s", commit, err, out)
 		}
-		t.Run(strconv.Itoa(commit), func(t *testing.T) { resume(t, dir, 0, checkMixedWork) })
+		t.Run(strconv.Itoa(commit), func(t *testing.T) { resume(t, dir, 0, check) })
 	}
+	return 0
 }

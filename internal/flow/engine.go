@@ -49,6 +49,7 @@ type Options struct {
 	Memory      int64                          // the queue manager's budget; 0 is membudget.Limit
 	Forbidden   error                          // if set, Deploy fails with it
 	NoAutoStart bool                           // Autostart does nothing (strmqm -ns)
+	NoFastPaths bool                           // each message is committed with its own sync
 	Traces      *trace.Hub                     // its Follower finds the context of an input message; may be nil
 	Observer    aggr.Observer                  // may be nil
 	Spy         Spy                            // may be nil

@@ -62,7 +62,7 @@ func (in *httpInput) process(w *worker, c *call, terminal string) {
 	w.awaitSpy()
 	w.setBusy()
 	defer w.finish()
-	in.flow.messagesIn.Add(1)
+	w.uncounted++
 	err := in.route(w, c, terminal)
 	if err == nil {
 		err = w.accountGot()
@@ -143,7 +143,7 @@ func (w *worker) holdReply(n *node, id mqi.ID, a assembly) error {
 		w.replies = slices.Delete(w.replies, i, i+1)
 	}
 	w.replies = append(w.replies, pendingReply{id, reply})
-	w.sent()
+	w.sent(true)
 	return nil
 }
 

@@ -35,8 +35,8 @@ func (f *flow) samples(emit func(obs.Sample)) {
 	sample := sampler(emit, "qmgrd_flow_", []string{"qmgr", "flow"}, manager, f.graph.Name)
 	sample("running", "1 if the flow is running.", either[int64](f.active(), 1, 0))
 	sample("threads", "Threads of input nodes.", f.inputThreads())
-	sample("input_messages_total", "Messages got by input nodes, including retries.", f.messagesIn.Load())
-	sample("output_messages_total", "Messages put by output nodes.", f.messagesOut.Load())
+	sample("input_messages_total", "Messages that input nodes got and then committed or backed out.", f.messagesIn.Load())
+	sample("output_messages_total", "Committed messages of output nodes.", f.messagesOut.Load())
 	sample("backouts_total", "Units of work backed out.", f.backouts.Load())
 	failures := f.recentFailures()
 	sampler(emit, "qmgrd_flow_", []string{"qmgr", "flow", "place"}, manager, f.graph.Name, oneLine(failures.place))(

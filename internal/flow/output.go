@@ -46,19 +46,30 @@ func (o *output) handle(w *worker, a assembly) error {
 	if err != nil {
 		return err
 	}
-	a.local = a.local.Clone()
-	written := message.Ensure(a.local, "WrittenDestination", "MQ")
-	written.Clear()
+	var written *esql.Node // nil if nothing would read it
+	if o.node.wired("OUT") || w.spy != nil {
+		a.local = a.local.Clone()
+		written = message.Ensure(a.local, "WrittenDestination", "MQ")
+		written.Clear()
+	}
 	for _, d := range destinations {
 		md := m.MD
 		o.adjust(&md, d)
+		inSyncpoint := w.inSyncpoint(d.transaction)
+		if !inSyncpoint {
+			if err := w.settle(); err != nil {
+				return err
+			}
+		}
 		call := func() error { return w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }
 		if err := w.put(mover.Destination{Queue: d.queue, QMgr: d.manager}, o.mode != "QUEUE", len(m.Data), call); err != nil {
 			return w.catchable(2667, err)
 		}
-		w.unrepeatable = w.unrepeatable || w.transactional && !w.inSyncpoint(d.transaction)
-		w.sent()
-		recordDestination(written, d, &md)
+		w.unrepeatable = w.unrepeatable || w.transactional && !inSyncpoint
+		w.sent(inSyncpoint)
+		if written != nil {
+			recordDestination(written, d, &md)
+		}
 	}
 	m.Data = nil
 	w.memory.Restore(mark)
@@ -74,8 +85,13 @@ func (w *worker) outgoing(root *esql.Node) (message.Message, error) {
 	return m, err
 }
 
-func (w *worker) sent() {
-	w.flow.messagesOut.Add(1)
+// sent notes an output. If it is part of the unit of work, MSGSOUT counts it after the commit.
+func (w *worker) sent(inUnit bool) {
+	if inUnit {
+		w.session.tx.OnCommit(func() { w.flow.messagesOut.Add(1) })
+	} else {
+		w.flow.messagesOut.Add(1)
+	}
 	w.accounted = true
 	w.got.settle()
 	w.hadEffect = true

@@ -39,7 +39,7 @@ func (n *node) publish(w *worker, a assembly) error {
 	if cc == mqi.CCFailed {
 		return w.catchable(2667, err)
 	}
-	w.sent()
+	w.sent(w.transactional)
 	if w.spy != nil {
 		w.reportPublication(resolved.ResObjectString, m.MD, m.Data)
 	}

@@ -38,19 +38,20 @@ func TestMain(m *testing.M) { testnet.Main(m) }
 // rig is a queue manager in a synctest bubble. Time passes only in pass, and every step waits until the flows are idle.
 type rig struct {
 	*testing.T
-	qm         *qmgr.Manager
-	engine     *flow.Engine
-	conn       *qmgr.Conn
-	store      store.Store
-	dir        string // of the store, if it is on disk
-	killAt     int    // the commit at which the process kills itself
-	memory     int64  // the budget; 0 is the default
-	user       auth.Identity
-	env        map[string]string
-	log, trace buffer
-	changes    *changelog.Log // may be nil
-	alarm      alarm.Alarm
-	startup    string // a script that runs before the flows start
+	qm          *qmgr.Manager
+	engine      *flow.Engine
+	conn        *qmgr.Conn
+	store       store.Store
+	dir         string // of the store, if it is on disk
+	killAt      int    // the commit at which the process kills itself
+	memory      int64  // the budget; 0 is the default
+	user        auth.Identity
+	env         map[string]string
+	log, trace  buffer
+	changes     *changelog.Log // may be nil
+	alarm       alarm.Alarm
+	noFastPaths bool
+	startup     string // a script that runs before the flows start
 }
 
 // reusable is a memory store that survives a restart of its queue manager.
@@ -114,7 +115,7 @@ func (r *rig) options() qmgr.Options {
 		r.store = &killingStore{Store: r.store, remaining: r.killAt}
 	}
 	r.engine = flow.New(flow.Options{
-		Identity: r.user, MaxSteps: 100_000, Memory: r.memory,
+		Identity: r.user, MaxSteps: 100_000, Memory: r.memory, NoFastPaths: r.noFastPaths,
 		LookupEnv: func(name string) (string, bool) { v, ok := r.env[name]; return v, ok },
 		OpenTrace: func() (io.WriteCloser, error) { return &r.trace, nil },
 	})

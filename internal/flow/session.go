@@ -24,6 +24,7 @@ type session struct {
 	conn     *qmgr.Conn
 	handles  map[openQueue]qmgr.Handle
 	tx       *aggr.Tx
+	load     unitLoad
 }
 
 type openQueue struct {
@@ -133,8 +134,14 @@ func (s *session) put(queue, manager string, md *mqi.MD, options int32, data []b
 	}
 	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
 	od.ObjectName, od.ObjectQMgrName, pmo.Options = queue, manager, options|mqi.MQPMO_SYNC_RESPONSE
-	return mover.Failure(s.conn.Put1(s.ctx, &od, md, &pmo, data))
+	err := mover.Failure(s.conn.Put1(s.ctx, &od, md, &pmo, data))
+	if err == nil {
+		s.load.notePut(&pmo, s.engine.qm.Name(), len(data))
+	}
+	return err
 }
+
+func (s *session) resetLoad() { s.load = unitLoad{queues: s.load.queues[:0]} }
 
 // Put implements aggr.Queues.
 func (s *session) Put(queue string, md *mqi.MD, body []byte) error {
@@ -158,6 +165,7 @@ func (s *session) commit() error {
 	}
 	if err == nil {
 		s.tx.End(true)
+		s.resetLoad()
 	}
 	return err
 }
@@ -165,6 +173,7 @@ func (s *session) commit() error {
 // backout ends the unit of work. count says whether the messages are to blame, so that their BackoutCount rises.
 func (s *session) backout(count bool) {
 	defer s.tx.End(false)
+	s.resetLoad()
 	if s.conn == nil {
 		return
 	}
@@ -195,6 +204,7 @@ var (
 // its input queue, because no flow would read a message that is retried to a storage queue. The destination is blank if the message
 // has been discarded, which needs a policy with a Drop.
 func (s *session) sideline(source string, r aggr.Reply, policy mover.Policy) (destination string, err error) {
+	s.load.urgent = true // the room on those queues is not known
 	md, data, origin := r.MD, r.Data, mover.Destination{Queue: cmp.Or(r.Source, source)}
 	if queue := s.engine.queueAttr(source, "BOQNAME"); queue != "" && queue != source {
 		if err = mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, md, data, mover.PutOptions{}); err == nil {

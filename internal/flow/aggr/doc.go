@@ -8,6 +8,8 @@
 //	(nothing) ----------> CTLWAIT ---------> OPEN -----------------------> (nothing)
 //
 // A Tx locks each aggregation that it touches until its unit of work has ended. That is why an aggregation ends exactly
-// once, and why a reply cannot overtake the commit of its fan-out. The lock order is aggregation, reply identifier,
-// Store.mu. Work on shared queues also needs Tx.AwaitPrepared, because the group commits it before this queue manager does.
+// once, and why a reply cannot overtake the commit of its fan-out. A unit of work that waits for its commit
+// keeps its locks, and is committed as soon as another Tx needs one; see Tx.Finish.
+// The lock order is aggregation, reply identifier, Store.mu.
+// Work on shared queues also needs Tx.AwaitPrepared, because the group commits it before this queue manager does.
 package aggr

@@ -71,7 +71,7 @@ func NewID() (id mqi.ID) {
 
 func (a Aggregator) newOutcome() *Outcome {
 	o := &Outcome{store: a.store, name: a.name}
-	a.tx.outcomes = append(a.tx.outcomes, o)
+	a.tx.work.outcomes = append(a.tx.work.outcomes, o)
 	return o
 }
 
@@ -136,6 +136,10 @@ func (a Aggregator) ReplyLater(reply Reply, hold time.Duration) *Outcome {
 func (a Aggregator) lockRequester(replyID mqi.ID) *working {
 	a.tx.awaitPrepared(replyID)
 	id, found := a.store.requester(a.name, replyID)
+	if !found && a.tx.CommitEarlier != nil { // the thread's last message may have made the request
+		a.tx.CommitEarlier()
+		id, found = a.store.requester(a.name, replyID)
+	}
 	for found && a.tx.err == nil {
 		locked, w := id, a.lock(id)
 		// The previous holder of the lock may have consumed the request.

@@ -42,19 +42,27 @@ type Tx struct {
 	AwaitPrepared func(mqi.ID) error
 	// Observer may be nil.
 	Observer Observer
+	// CommitEarlier, if set, ends the units of work that Finish has taken from this Tx.
+	CommitEarlier func()
 
-	ctx         context.Context
-	queues      Queues
+	ctx    context.Context
+	queues Queues
+	work   Finished // so far
+	err    error
+}
+
+// Finished is what remains to be done when a unit of work ends.
+type Finished struct {
 	held        map[heldKey]*working
 	outcomes    []*Outcome
 	corrections []func() // of the index and the Observer, after a commit
-	err         error
 }
 
 // sharedLock exists while a Tx holds it or waits for it.
 type sharedLock struct {
 	*waits.Lock
-	users int
+	users  int
+	commit func() // ends the unit of work that holds the lock, if that has finished
 }
 
 type heldKey struct {
@@ -82,7 +90,7 @@ func (tx *Tx) Err() error { return tx.err }
 
 // Flush writes the replies that did not complete their aggregations.
 func (tx *Tx) Flush() error {
-	for key, w := range tx.held {
+	for key, w := range tx.work.held {
 		for i := range w.replies {
 			Aggregator{tx, key.store, w.group.Name}.putReply(ReplyQueue, anyID, key.id, &w.replies[i])
 		}
@@ -93,25 +101,43 @@ func (tx *Tx) Flush() error {
 
 // End releases the locks once the unit of work has ended. The Tx can then be used for the next one.
 func (tx *Tx) End(committed bool) {
+	tx.work.End(committed)
+	tx.work, tx.err = Finished{}, nil
+}
+
+// Finish takes the place of End for a unit of work that has been flushed, but will be committed later. Its locks stay held, and
+// a Tx that needs one of them calls commit, which must lead to Finished.End. If one is waiting already, awaited is true, and
+// the caller must commit at once.
+func (tx *Tx) Finish(commit func()) (rest *Finished, awaited bool) {
+	rest, tx.work = new(tx.work), Finished{}
+	for key := range rest.held {
+		key.store.mu.Lock()
+		l := key.store.locks[key.lockKey]
+		l.commit, awaited = commit, awaited || l.users > 1
+		key.store.mu.Unlock()
+	}
+	return rest, awaited
+}
+
+// End releases the locks once the unit of work has ended.
+func (f *Finished) End(committed bool) {
 	if committed {
-		for _, correct := range tx.corrections {
+		for _, correct := range f.corrections {
 			correct()
 		}
-		for _, o := range tx.outcomes {
+		for _, o := range f.outcomes {
 			o.store.mu.Lock()
 			o.store.group(o.name).count(o, o.store.clock.Now)
 			o.store.mu.Unlock()
 		}
 	}
-	for key := range tx.held {
-		key.store.useLock(key.lockKey, 0).Release()
-		key.store.useLock(key.lockKey, -1)
+	for key := range f.held {
+		key.store.leaveLock(key.lockKey, true)
 	}
-	tx.held, tx.outcomes, tx.corrections, tx.err = nil, nil, nil, nil
 }
 
 // OnCommit arranges a call for when the unit of work has been committed.
-func (tx *Tx) OnCommit(correct func()) { tx.corrections = append(tx.corrections, correct) }
+func (tx *Tx) OnCommit(correct func()) { tx.work.corrections = append(tx.work.corrections, correct) }
 
 // Fail records an error, which may be nil.
 func (tx *Tx) Fail(err error) {
@@ -122,27 +148,31 @@ func (tx *Tx) Fail(err error) {
 
 // lock returns the state behind a key once this Tx holds it. After an error the state is empty.
 func (tx *Tx) lock(s *Store, key lockKey) *working {
-	if w := tx.held[heldKey{s, key}]; w != nil {
+	if w := tx.work.held[heldKey{s, key}]; w != nil {
 		return w
 	}
 	if tx.err != nil {
 		return &working{}
 	}
-	if l := s.useLock(key, 1); !l.TryAcquire(tx.Thread) {
+	l, commitHolder := s.joinLock(key)
+	if commitHolder != nil {
+		commitHolder()
+	}
+	if !l.TryAcquire(tx.Thread) {
 		var timeout <-chan time.Time
-		if len(tx.held) > 0 {
+		if len(tx.work.held) > 0 {
 			timeout = s.clock.After(deadlockTimeout)
 		}
 		if tx.err = l.Acquire(tx.ctx, tx.Thread, timeout); tx.err != nil {
-			s.useLock(key, -1)
+			s.leaveLock(key, false)
 			return &working{}
 		}
 	}
-	if tx.held == nil {
-		tx.held = map[heldKey]*working{}
+	if tx.work.held == nil {
+		tx.work.held = map[heldKey]*working{}
 	}
 	w := &working{}
-	tx.held[heldKey{s, key}] = w
+	tx.work.held[heldKey{s, key}] = w
 	tx.awaitPrepared(key.id)
 	if tx.err == nil {
 		w.aggregation = s.snapshot(key.id)
@@ -156,8 +186,8 @@ func (tx *Tx) awaitPrepared(id mqi.ID) {
 	}
 }
 
-// useLock changes the number of users of a lock.
-func (s *Store) useLock(key lockKey, change int) *sharedLock {
+// joinLock adds a user to a lock. commitHolder is not nil if a finished unit of work holds the lock.
+func (s *Store) joinLock(key lockKey) (_ *waits.Lock, commitHolder func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.locks[key]
@@ -165,10 +195,22 @@ func (s *Store) useLock(key lockKey, change int) *sharedLock {
 		l = &sharedLock{Lock: waits.NewLock()}
 		s.locks[key] = l
 	}
-	if l.users += change; l.users == 0 {
+	l.users++
+	return l.Lock, l.commit
+}
+
+// leaveLock removes a user from a lock, and releases the lock if that user held it.
+func (s *Store) leaveLock(key lockKey, held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.locks[key]
+	if held {
+		l.commit = nil
+		l.Release()
+	}
+	if l.users--; l.users == 0 {
 		delete(s.locks, key)
 	}
-	return l
 }
 
 // Aggregator applies events to the aggregations of one name. Check Tx.Err before using a result.
