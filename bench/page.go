@@ -20,7 +20,7 @@ const sectionEnd = "<!-- End of generated text. -->\n"
 
 // products names the servers on the page, by the first word of the peer's name.
 var products = map[string]string{"qmgrd": "qmgrd", "nats": "NATS", "rabbit": "RabbitMQ", "artemis": "Artemis",
-	"mosquitto": "Mosquitto", "camel": "Camel"}
+	"mosquitto": "Mosquitto", "camel": "Camel", "xmllint": "xmllint", "jq": "jq"}
 
 func product(peer string) string {
 	word, _, _ := strings.Cut(peer, "-")

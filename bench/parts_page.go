@@ -18,7 +18,8 @@ func (r partRow) String() string { return fmt.Sprintf("%s (%d)", r.work, r.items
 var partPeerNames = map[string]string{viaChannels: "qmgrd, messages on channels", withNormalClass: "qmgrd, NPMCLASS(NORMAL)",
 	withPersistence: "qmgrd, persistent", withoutSyncs: "NATS without syncs", "earlier": "qmgrd, baseline",
 	directOff: "qmgrd, no direct delivery", withPlainMQTT: "qmgrd, plain MQTT",
-	withPunctualConsumer: "qmgrd, punctual consumer"}
+	withPunctualConsumer: "qmgrd, punctual consumer", withMove: "qmgrd, MOVE QLOCAL", withOneKey: "qmgrd, one key",
+	withCopy: "qmgrd, copy of the input"}
 
 // partValue is 0 for what was not measured.
 func (m *matrix) partValue(peer string, row partRow, metric string) float64 {

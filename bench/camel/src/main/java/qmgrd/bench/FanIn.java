@@ -18,7 +18,19 @@ import org.springframework.jms.connection.CachingConnectionFactory;
  * without parsing them. Arguments: connection name, channel. It runs until it is killed.
  */
 public final class FanIn extends RouteBuilder {
+    static final String TRANSACTED = "transacted=true&lazyCreateTransactionManager=false&cacheLevelName=CACHE_CONSUMER";
+
+    private final int consumers;
+
+    FanIn(int consumers) {
+        this.consumers = consumers;
+    }
+
     public static void main(String[] args) throws Exception {
+        run(args, new FanIn(8));
+    }
+
+    static void run(String[] args, RouteBuilder... routes) throws Exception {
         MQConnectionFactory mq = new MQConnectionFactory();
         mq.setTransportType(WMQConstants.WMQ_CM_CLIENT);
         mq.setConnectionNameList(args[0]);
@@ -27,14 +39,16 @@ public final class FanIn extends RouteBuilder {
         cached.setSessionCacheSize(16);
         CamelContext camel = new DefaultCamelContext();
         camel.addComponent("jms", JmsComponent.jmsComponent(cached));
-        camel.addRoutes(new FanIn());
+        for (RouteBuilder route : routes) {
+            camel.addRoutes(route);
+        }
         camel.start();
         Thread.currentThread().join();
     }
 
     @Override
     public void configure() {
-        from("jms:BOOKING.REPLY?concurrentConsumers=8&transacted=true&lazyCreateTransactionManager=false&cacheLevelName=CACHE_CONSUMER")
+        from("jms:BOOKING.REPLY?concurrentConsumers=" + consumers + "&" + TRANSACTED)
                 .process(FanIn::setBooking)
                 .aggregate(header("booking"), FanIn::concatenate)
                 .completionSize(4).aggregationRepository(repository()).parallelProcessing()
