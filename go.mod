@@ -4,6 +4,7 @@ go 1.27.0
 
 require (
 	github.com/Azure/go-amqp v1.7.0
+	github.com/DataDog/sketches-go v1.4.8
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chzyer/readline v1.5.1

@@ -8,7 +8,8 @@ hosts=$work/hosts
 . "$(dirname "$0")/nativeha.sh"
 export PATH="$work/bin:${BIN:?}:$PATH" LC_ALL=C
 unset QMGRD_QM MQ_QMGR_NAME MQ_DEV
-trap 'touch "$work/stop"; wait; stop_instances; rm -rf "$work"' EXIT
+bench=
+trap '[ -z "$bench" ] || kill $bench || true; wait; stop_instances; rm -rf "$work"' EXIT
 say() { printf '\n\033[1m== %s\033[0m\n' "$*"; }
 qmgrd links "$work/bin" >/dev/null
 
@@ -21,21 +22,16 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('shop') AUTHADD(PUT,GET,INQ
 ALTER QMGR CONNAUTH(' ')
 MQSC
 
-# send puts numbered orders through any instance that accepts clients, and records when each acknowledged one began and ended.
-send() {
-  local n=0 began
-  until [ -e "$work/stop" ]; do
-    n=$((n + 1)) began=$EPOCHREALTIME
-    if echo $n | qmgrd put QM1 ORDERS "${client[@]}" 2>/dev/null; then echo "$n $began $EPOCHREALTIME" >>"$work/acknowledged"; fi
-  done
-}
+# await_orders waits until the active instance has delivered orders in two intervals.
 await_orders() {
-  local target=$(($(wc -l <"$work/acknowledged") + $1)) deadline=$((SECONDS + 120))
-  until [ "$(wc -l <"$work/acknowledged")" -ge $target ]; do
-    [ $SECONDS -lt $deadline ] || { echo "no orders are acknowledged" >&2; exit 1; }
-    sleep 0.1
+  local seen=0 deadline=$((SECONDS + 120))
+  until [ $seen = 2 ]; do
+    [ $SECONDS -lt $deadline ] || { echo "no orders arrive" >&2; cat "$work/summary" >&2; exit 1; }
+    if [[ $(on "$(active_instance)" qmgrd top QM1 --json --once --interval 500ms) =~ \"ORDERS\"[^}]*\"getsPerSecond\":([1-9][0-9]*) ]]; then
+      seen=$((seen + 1))
+    fi
   done
-  echo "$(wc -l <"$work/acknowledged") orders acknowledged"
+  echo "${BASH_REMATCH[1]} orders arrive in a second"
 }
 
 say "Start three instances, each with its own directory"
@@ -49,16 +45,14 @@ active=$(active_instance 3/3)
 on "$active" dspmq -o nativeha -x
 
 say "Send persistent orders to all three addresses"
-touch "$work/acknowledged"
-send &
-await_orders 100
+qmgrd bench QM1 ORDERS "${client[@]}" --persistent --rate 100 --duration 600 --wait 120 >"$work/summary" 2>&1 &
+bench=$!
+await_orders
 
 say "Kill the active instance and delete its directory"
 active=$(active_instance 3/3)
-killed=$EPOCHREALTIME
 destroy_instance "$active"
-gone=$EPOCHREALTIME
-await_orders 100
+await_orders
 on "$(active_instance)" dspmq -o nativeha -x
 
 say "Create $active again, empty; it copies the data from the others"
@@ -67,11 +61,9 @@ start_instance "$active" --mqsc "$work/setup.mqsc"
 on "$(active_instance 3/3)" dspmq -o nativeha -x
 
 say "Count"
-touch "$work/stop"
-wait
-on "$(active_instance)" qmgrd browse QM1 ORDERS >"$work/got"
-lost=$(cut -d' ' -f1 "$work/acknowledged" | grep -cvxFf "$work/got" || true)
-doubled=$(sort "$work/got" | uniq -d | grep -c . || true)
-failover=$(awk -v killed="$killed" -v gone="$gone" '$2 > gone { printf "%.1f", $3 - killed; exit }' "$work/acknowledged")
-echo "acknowledged $(wc -l <"$work/acknowledged"), lost $lost, doubled $doubled, failover $failover s"
-[ "$lost$doubled" = 00 ]
+kill $bench
+status=0
+wait $bench || status=$?
+bench=
+cat "$work/summary"
+exit $status

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/bench"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/configure"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
@@ -89,6 +90,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		diagnose.TopicsCommand(e),
 		diagnose.NetworkCommand(e),
 		diagnose.ExplainCommand(e),
+		bench.Command(e),
 		diagnose.TraceCommand(e),
 		diagnose.HistoryCommand(e),
 		diagnose.LogCommand(e),

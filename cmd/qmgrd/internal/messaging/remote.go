@@ -61,27 +61,56 @@ const remoteHeartbeat = 25 * time.Second
 
 // connectRemote connects to the queue manager qm; * is whichever the channel reaches.
 func connectRemote(e *cli.Env, f *remoteFlags, qm string) (*mq.Conn, error) {
-	if contexts.Selects(qm) {
-		return nil, fmt.Errorf("--connect cannot be combined with the context %s, which has its own address", qm)
-	}
-	o := mq.Options{Addr: f.addr, Channel: f.channel, QueueManager: qm, User: f.user, ApplName: "qmgrd",
-		Heartbeat: remoteHeartbeat, ShortHeartbeat: true}
-	if f.user != "" {
-		var err error
-		if o.Password, err = password.ReadFile(f.passwordFile, e.Stdin); err != nil {
-			return nil, err
-		}
-	}
-	var err error
-	if o.TLS, err = f.config(); err != nil {
+	o, err := f.options(e, qm)
+	if err != nil {
 		return nil, err
 	}
+	o.Heartbeat, o.ShortHeartbeat = remoteHeartbeat, true
 	c, err := mq.Connect(e.Ctx, o)
-	if err == nil && o.Password != "" && o.TLS == nil && !loopback(f.addr) {
-		fmt.Fprintln(e.Stderr, "warning: without --tls the password is sent in plaintext")
+	if err == nil {
+		WarnOfPlaintext(e, o)
 	}
 	return c, remoteError(err)
 }
+
+// options reads the password and the TLS files.
+func (f *remoteFlags) options(e *cli.Env, qm string) (o mq.Options, err error) {
+	if contexts.Selects(qm) {
+		return o, fmt.Errorf("--connect cannot be combined with the context %s, which has its own address", qm)
+	}
+	o = mq.Options{Addr: f.addr, Channel: f.channel, QueueManager: qm, User: f.user, ApplName: "qmgrd"}
+	if f.user != "" {
+		if o.Password, err = password.ReadFile(f.passwordFile, e.Stdin); err != nil {
+			return o, err
+		}
+	}
+	o.TLS, err = f.config()
+	return o, err
+}
+
+// WarnOfPlaintext warns if a connection with these options has sent its password to another machine without TLS.
+func WarnOfPlaintext(e *cli.Env, o mq.Options) {
+	if o.Password != "" && o.TLS == nil && !loopback(o.Addr) {
+		fmt.Fprintln(e.Stderr, "warning: without --tls the password is sent in plaintext")
+	}
+}
+
+// ClientFlags are --connect and its companions, for a command of another package that makes its own connections.
+type ClientFlags struct{ flags remoteFlags }
+
+// AddTo adds the flags to a command.
+func (f *ClientFlags) AddTo(c *cobra.Command) { f.flags.remote(c) }
+
+// Options checks the flags, and returns the options of a client connection to qm. Without --connect, their Addr is blank.
+func (f *ClientFlags) Options(e *cli.Env, qm string) (mq.Options, error) {
+	if err := f.flags.check(); err != nil || !f.flags.on() {
+		return mq.Options{}, err
+	}
+	return f.flags.options(e, qm)
+}
+
+// ClientError gives an error of a client connection its exit code and advice.
+func ClientError(err error) error { return remoteError(err) }
 
 // config is that of TLS, nil without.
 func (f *remoteFlags) config() (*tls.Config, error) {

@@ -1,0 +1,138 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/client/local"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+const applName = "qmgrd bench"
+
+// manager is the queue manager at one end of a run.
+type manager struct {
+	name    string
+	options mq.Options
+	control *mq.Conn    // for inquiries and the run's objects; nil for a context
+	admin   *api.Client // nil with --connect
+	socket  string      // blank unless it is local
+}
+
+// reach finds a local queue manager or a context. client is used instead if it has an address.
+func (s *session) reach(ctx context.Context, qm string, client mq.Options) (m *manager, err error) {
+	m = &manager{options: client}
+	if client.Addr == "" {
+		if m.admin, err = cli.Reach(s.data, qm); err != nil {
+			return nil, err
+		}
+		if contexts.Selects(qm) {
+			m.name = m.admin.QM
+			return m, nil
+		}
+		m.socket = paths.Socket(paths.Locate(s.data, qm), qm)
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, _, err := local.Dial(ctx, m.socket, os.Getpid())
+			return conn, err
+		}
+		conn, err := paths.DialSocket(ctx, m.socket) // for the usual error if the queue manager does not run
+		if err != nil {
+			return nil, cli.Unreachable(qm, err)
+		}
+		conn.Close()
+		m.options = mq.Options{Addr: local.Addr, Channel: local.Channel, QueueManager: qm, Dial: dial}
+	}
+	if m.control, err = m.connect(ctx, func() {}); err != nil {
+		return nil, err
+	}
+	s.controls = append(s.controls, m.control)
+	m.name = m.control.QueueManager()
+	return m, nil
+}
+
+// connect makes a connection that reconnects for as long as its calls' contexts allow. reconnected runs during a call.
+func (m *manager) connect(ctx context.Context, reconnected func()) (*mq.Conn, error) {
+	o := m.options
+	o.ApplName = applName
+	o.Reconnect = &mq.Reconnect{Timeout: maxDuration, Notify: func(err error) {
+		if err == nil {
+			reconnected()
+		}
+	}}
+	return mq.Connect(ctx, o)
+}
+
+// queueInfo has the attributes of a queue, with the names and values of MQSC.
+type queueInfo struct {
+	Type, Target, TargType, RName, RQMName string
+	Trigger, StreamQ                       string
+	IPProcs, CurDepth, MaxDepth, MaxMsgL   int
+
+	name string // after resolving an alias
+}
+
+// describe returns the attributes of a queue, or of its target if it is an alias.
+func (m *manager) describe(ctx context.Context, name string) (queueInfo, error) {
+	read := m.inquire
+	if m.control == nil {
+		read = m.display
+	}
+	info, err := read(ctx, name)
+	if err == nil && info.Type == "QALIAS" {
+		if info.TargType == "TOPIC" {
+			return info, errors.New("it is an alias of a topic")
+		}
+		name = info.Target
+		info, err = read(ctx, name)
+	}
+	info.name = name
+	return info, err
+}
+
+func (m *manager) display(ctx context.Context, name string) (queueInfo, error) {
+	rows, err := api.Display[queueInfo](ctx, m.admin, mqsc.JSONCommand{Qualifier: "queue", Name: name, ResponseParameters: []string{"all"}})
+	if err != nil {
+		return queueInfo{}, err
+	}
+	if len(rows) != 1 {
+		return queueInfo{}, &mq.Error{Op: "DISPLAY QUEUE", Object: name, Code: mq.Failed, Reason: mq.UnknownObject}
+	}
+	return rows[0], nil
+}
+
+var queueTypes = map[int]string{mqi.MQQT_LOCAL: "QLOCAL", mqi.MQQT_ALIAS: "QALIAS", mqi.MQQT_REMOTE: "QREMOTE",
+	mqi.MQQT_CLUSTER: "QCLUSTER"}
+
+func (m *manager) inquire(ctx context.Context, name string) (queueInfo, error) {
+	q, err := m.control.OpenWith(ctx, name, mq.InquireMode, mq.OpenOptions{DynamicName: dynamicName})
+	if err != nil {
+		return queueInfo{}, err
+	}
+	if q.Name() != name {
+		return queueInfo{}, errors.Join(fmt.Errorf("%s is a model queue", name), q.Delete(ctx, true))
+	}
+	a, err := q.Inquire(ctx, mq.QType, mq.BaseObject, mqi.MQIA_BASE_TYPE, mqi.MQCA_REMOTE_Q_NAME, mqi.MQCA_REMOTE_Q_MGR_NAME,
+		mq.TriggerControl, mqi.MQCA_STREAM_QUEUE_NAME, mq.OpenInputCount, mq.CurrentDepth, mq.MaxDepth, mq.MaxMsgLength)
+	if errors.Is(err, mq.Reason(mqi.MQRC_SELECTOR_NOT_FOR_TYPE)) {
+		err = nil
+	}
+	info := queueInfo{Type: queueTypes[a.Int(mq.QType)], Target: a.Text(mq.BaseObject), RName: a.Text(mqi.MQCA_REMOTE_Q_NAME),
+		RQMName: a.Text(mqi.MQCA_REMOTE_Q_MGR_NAME), StreamQ: a.Text(mqi.MQCA_STREAM_QUEUE_NAME), IPProcs: a.Int(mq.OpenInputCount),
+		CurDepth: a.Int(mq.CurrentDepth), MaxDepth: a.Int(mq.MaxDepth), MaxMsgL: a.Int(mq.MaxMsgLength)}
+	if a.Int(mq.TriggerControl) == mqi.MQTC_ON {
+		info.Trigger = "yes"
+	}
+	if a.Int(mqi.MQIA_BASE_TYPE) == mqi.MQOT_TOPIC {
+		info.TargType = "TOPIC"
+	}
+	return info, errors.Join(err, q.Close(ctx))
+}

@@ -1,0 +1,180 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func smallPlan(count int64) Plan {
+	return Plan{Pace: Pace{Producers: 1, Batch: 1, Duration: time.Hour, Count: count}, Size: 100, Backlog: 10, Wait: 30 * time.Second}
+}
+
+// through runs a plan whose route is a function of the number and the body of each message.
+func through(t *testing.T, plan Plan, route func(n int, body []byte, c *Consumer) error) (result Result, err error) {
+	synctest.Test(t, func(t *testing.T) {
+		r := New(plan)
+		c, n := r.Consumer(), 0
+		err = r.Send(t.Context(), t.Context(), []Sender{func(_ context.Context, bodies [][]byte) (err error) {
+			for _, body := range bodies {
+				n++
+				err = errors.Join(err, route(n, slices.Clone(body), c))
+			}
+			return err
+		}})
+		result = r.Result()
+	})
+	return result, err
+}
+
+func deliver(c *Consumer, body []byte) { c.Got(body, time.Now(), false) }
+
+func TestEachFaultIsCountedOnce(t *testing.T) {
+	var held []byte
+	for name, tc := range map[string]struct {
+		fifth func(body []byte, c *Consumer) error
+		want  Counts
+	}{
+		"loss": {func([]byte, *Consumer) error { return nil }, Counts{Sent: 20, Received: 19, Lost: 1}},
+		"duplicate": {func(b []byte, c *Consumer) error { deliver(c, b); deliver(c, b); return nil },
+			Counts{Sent: 20, Received: 20, Doubled: 1}},
+		"reordering": {func(b []byte, _ *Consumer) error { held = b; return nil }, Counts{Sent: 20, Received: 20, Reordered: 1}},
+		"truncation": {func(b []byte, c *Consumer) error { deliver(c, b[:50]); return nil }, Counts{Sent: 20, Received: 20, Altered: 1}},
+		"replacement": {func(_ []byte, c *Consumer) error { deliver(c, newTemplate(100)); return nil },
+			Counts{Sent: 20, Received: 19, Lost: 1, Unrecognized: 1}},
+		"put in doubt": {func([]byte, *Consumer) error { return ErrInDoubt }, Counts{Sent: 19, Received: 19, PutsInDoubt: 1}},
+		"put in doubt that arrives late": {func(b []byte, _ *Consumer) error { held = b; return ErrInDoubt },
+			Counts{Sent: 19, Received: 20, PutsInDoubt: 1}},
+		"get in doubt": {func(_ []byte, c *Consumer) error { c.GetInDoubt(); return nil }, Counts{Sent: 20, Received: 19, GetsInDoubt: 1}},
+		"commit in doubt, and a duplicate": {func(b []byte, c *Consumer) error {
+			deliver(c, b)
+			c.CommitInDoubt(1)
+			deliver(c, b)
+			deliver(c, b)
+			return nil
+		}, Counts{Sent: 20, Received: 20, Redelivered: 1, Doubled: 1}},
+	} {
+		got, err := through(t, smallPlan(20), func(n int, body []byte, c *Consumer) error {
+			if n == 5 {
+				return tc.fifth(body, c)
+			}
+			deliver(c, body)
+			if n == 8 && held != nil {
+				deliver(c, held)
+				held = nil
+			}
+			return nil
+		})
+		if err != nil || got.Counts != tc.want {
+			t.Errorf("%s: got %+v and %v, want %+v", name, got.Counts, err, tc.want)
+		}
+	}
+}
+
+func TestAnyChangedByteIsAnAlteration(t *testing.T) {
+	got, err := through(t, smallPlan(100), func(n int, body []byte, c *Consumer) error {
+		body[n-1] ^= 1
+		deliver(c, body)
+		return nil
+	})
+	if want := (Counts{Sent: 100, Received: 100, Altered: 100}); err != nil || got.Counts != want {
+		t.Errorf("got %+v and %v", got.Counts, err)
+	}
+}
+
+func TestLatencyCountsFromWhenAPutWasDue(t *testing.T) {
+	plan := smallPlan(1000)
+	plan.Rate = 100
+	got, err := through(t, plan, func(n int, body []byte, c *Consumer) error {
+		if n == 100 {
+			time.Sleep(2 * time.Second)
+		}
+		deliver(c, body)
+		return nil
+	})
+	// The stall delays 200 messages, of which the tenth longest waits for 1.9 seconds.
+	if l := got.Latency; err != nil || l.Highest != 2 || l.P99 < 1.87 || l.P99 > 1.93 || l.Median > 0.001 || got.LongestPause != 2 {
+		t.Errorf("got %+v and %v", got, err)
+	}
+	var total int64
+	for _, b := range got.Latency.Histogram {
+		total += b.Messages
+	}
+	if total != 1000 {
+		t.Errorf("the histogram has %d messages: %v", total, got.Latency.Histogram)
+	}
+}
+
+func TestBacklogIsBoundedOnAStoppedRoute(t *testing.T) {
+	got, err := through(t, smallPlan(1000), func(int, []byte, *Consumer) error { return nil })
+	if err == nil || !strings.Contains(err.Error(), "no message arrived for 30s") || got.Sent > 10+30 || got.Lost != got.Sent {
+		t.Errorf("got %+v and %v", got.Counts, err)
+	}
+}
+
+func TestRunGoesOnAfterItsWholeBacklogIsLost(t *testing.T) {
+	got, err := through(t, smallPlan(100), func(n int, body []byte, c *Consumer) error {
+		if n > 10 {
+			deliver(c, body)
+		}
+		return nil
+	})
+	if want := (Counts{Sent: 100, Received: 90, Lost: 10}); err != nil || got.Counts != want {
+		t.Errorf("got %+v and %v", got.Counts, err)
+	}
+}
+
+func TestMissingMessagesAreBounded(t *testing.T) {
+	got, err := through(t, smallPlan(100000), func(n int, body []byte, c *Consumer) error {
+		if n%2 == 0 {
+			deliver(c, body)
+		}
+		return nil
+	})
+	if err == nil || got.Lost != missingBacklogs*10+1 {
+		t.Errorf("got %+v and %v", got.Counts, err)
+	}
+}
+
+func TestProducersShareTheCount(t *testing.T) {
+	var total atomic.Int64
+	pace := Pace{Producers: 7, Batch: 50, Duration: time.Hour, Count: 1234}
+	err := pace.Drive(t.Context(), func(_ context.Context, _, n int, _ time.Time) error {
+		total.Add(int64(n))
+		return nil
+	})
+	if err != nil || total.Load() != 1234 {
+		t.Errorf("sent %d: %v", total.Load(), err)
+	}
+}
+
+func TestMemoryDoesNotGrowWithMessages(t *testing.T) {
+	const early, count = 10_000, 300_000
+	live := map[int]int64{}
+	plan := smallPlan(count)
+	plan.Backlog = 1000
+	var onTheirWay [500][]byte
+	_, err := through(t, plan, func(n int, body []byte, c *Consumer) error {
+		slot := &onTheirWay[n%len(onTheirWay)]
+		if *slot != nil {
+			deliver(c, *slot)
+		}
+		*slot = body
+		if n == early || n == count {
+			var stats runtime.MemStats
+			runtime.GC()
+			runtime.ReadMemStats(&stats)
+			live[n] = int64(stats.HeapAlloc)
+		}
+		return nil
+	})
+	if growth := live[count] - live[early]; err != nil || len(live) != 2 || growth > (count-early)/4 {
+		t.Errorf("the heap grew by %d bytes: %v", growth, err)
+	}
+}
