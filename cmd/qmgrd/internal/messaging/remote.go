@@ -153,7 +153,11 @@ func remoteError(err error) error {
 		return err
 	}
 	text := err
-	if advice := adviceFor[m.Reason]; advice != "" {
+	advice := adviceFor[m.Reason]
+	if m.Reason == mq.NotAuthorized && !strings.HasPrefix(m.Op, "MQCONN") { // the login was accepted
+		advice = "grant the authority with SET AUTHREC; the queue manager's error log says which one is missing"
+	}
+	if advice != "" {
 		text = fmt.Errorf("%w; %s", err, advice)
 	}
 	switch m.Reason {
