@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -90,6 +91,8 @@ type Catalog[O Object] struct {
 	byManaged map[string]O  // subscriptions, by the name of their managed queue
 	byOwner   objectSets[O] // by ownerPrefix
 	byMention objectSets[O]
+
+	localQueues atomic.Pointer[[]O] // the values of byQueueID; nil after a change of that map
 
 	nextQueueID atomic.Uint32
 	completer   completer
@@ -265,6 +268,18 @@ func (c *Catalog[O]) AppendMatching(list []O, class objdef.Class, prefix string)
 	return list
 }
 
+// LocalQueues returns all local queues, in no order. The list is shared, so the caller must not change it.
+func (c *Catalog[O]) LocalQueues() []O {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	list := c.localQueues.Load()
+	if list == nil {
+		list = new(slices.AppendSeq(make([]O, 0, len(c.byQueueID)), maps.Values(c.byQueueID)))
+		c.localQueues.Store(list)
+	}
+	return *list
+}
+
 // Keys returns, in name order, the keys of a class that begin with a prefix. It includes objects that are being created.
 func (c *Catalog[O]) Keys(class objdef.Class, prefix string) []Key {
 	keys := c.unsortedKeys(class, prefix)
@@ -363,6 +378,7 @@ func (c *Catalog[O]) defineLocked(o O, d *objdef.Def, queueID store.QID) {
 	case queueID != 0 && e.queueID == 0:
 		c.host.AttachQueue(o, queueID) // first, so that after a panic the next change attaches a queue
 		e.queueID, c.byQueueID[queueID] = queueID, o
+		c.localQueues.Store(nil)
 	}
 }
 
@@ -371,6 +387,9 @@ func (c *Catalog[O]) removeLocked(o O) {
 	e := o.entry()
 	deleteIf(c.byName[e.Class], e.Name, o)
 	deleteIf(c.byQueueID, e.queueID, o)
+	if e.queueID != 0 {
+		c.localQueues.Store(nil)
+	}
 	if d := e.Def(); e.Class == objdef.ClassSub && d != nil {
 		c.unindexSubLocked(o, d)
 	}
