@@ -119,7 +119,7 @@ func define(goal Goal) Statement {
 		return s
 	}
 	for _, it := range Attributes(d, Base(d, goal.Template)) {
-		if !it.Attr.Hidden && !isGenerated(d, it.Key) {
+		if !it.Attr.Hidden && (!isGenerated(d, it.Key) || it.Key == "SUBUSER") { // left out, it would be the template's user
 			s.Items = append(s.Items, it)
 		}
 	}
