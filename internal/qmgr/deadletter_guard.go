@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/retrymark"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -29,6 +30,17 @@ func (c *Conn) markForeignLetter(head *msghead.Head, body []byte) {
 			return
 		}
 		md, body = inner, data
+	}
+}
+
+// markUncheckedLetter marks what a restricted channel dead-letters for a name that cannot be resolved, unless its user has PUT for that
+// name. The open has failed before the check of authority, so a retry would otherwise deliver the letter once the name is defined.
+func (c *Conn) markUncheckedLetter(md *mqi.MD, to mover.Destination) {
+	if !c.isRestrictedChannel() || to.Topic != "" {
+		return
+	}
+	if _, rc := c.m.resolveTarget(to.QMgr, to.Queue); rc != 0 && !c.m.hasAnyAuthority(&c.who, to.Queue, to.QMgr, auth.Put) {
+		retrymark.Set(md)
 	}
 }
 

@@ -43,23 +43,6 @@ func (c *Conn) arrived(head *msghead.Head, body []byte) []*report {
 	return list
 }
 
-// withholdReportData makes the reports of a channel's message carry no data, if the channel's user may not put to its local reply queue.
-// Later reports have the authority of the user in the message, whom the partner has chosen.
-func (c *Conn) withholdReportData(md *mqi.MD) {
-	const withData = (mqi.MQRO_COA_WITH_FULL_DATA | mqi.MQRO_COD_WITH_FULL_DATA | mqi.MQRO_EXPIRATION_WITH_FULL_DATA |
-		mqi.MQRO_EXCEPTION_WITH_FULL_DATA) &^ (mqi.MQRO_COA | mqi.MQRO_COD | mqi.MQRO_EXPIRATION | mqi.MQRO_EXCEPTION)
-	if md.Report&withData == 0 || c.opt.Partner == "" || c.who.Admin {
-		return
-	}
-	isLocal := c.m.isOwnName(md.ReplyToQMgr)
-	if r, rc := c.m.resolveTarget(md.ReplyToQMgr, md.ReplyToQ); rc == 0 {
-		isLocal = !r.remote
-	}
-	if isLocal && !c.m.hasAnyAuthority(&c.who, md.ReplyToQ, md.ReplyToQMgr, auth.Put) {
-		md.Report &^= withData
-	}
-}
-
 // mayPutFor checks the authority for a report, as MQOPEN of its queue for output would. A queue that cannot be put to anyway
 // is none of its business. It never waits: MQRC_SECURITY_ERROR means that the answer depends on groups that are not known yet.
 func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
