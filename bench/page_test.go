@@ -77,7 +77,7 @@ func TestPageMeasuresEveryComparisonButASecondStreamedRate(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range selected {
-		if want := p.name != "npmclass-rate" && p.name != "slow-consumer"; p.onPage() != want {
+		if want := p.name != "npmclass-rate" && p.name != "slow-consumer" && p.name != "flow-idle"; p.onPage() != want {
 			t.Errorf("%s is on the page: %t", p.name, !want)
 		}
 	}

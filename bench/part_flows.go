@@ -100,10 +100,16 @@ func (t *trial) runFlow(w flowWork) error {
 	if err != nil {
 		return err
 	}
-	if err := c.putAll("IN", w.inputs, []byte(w.body), w.persistent); err != nil {
+	putter, err := c.peer.Connect()
+	if err != nil {
 		return err
 	}
-	command, depth := "START FLOW(F)", c.depth("OUT")
+	err = putter.(*qmgrdConn).putAll("IN", w.inputs, []byte(w.body), w.persistent)
+	putter.Close() // MOVE QLOCAL refuses queues that are open
+	if err != nil {
+		return err
+	}
+	command := "START FLOW(F)"
 	if t.peer == withMove {
 		command, w.wanted = "MOVE QLOCAL(IN) TOQLOCAL(OUT)", w.body
 	}
@@ -111,9 +117,11 @@ func (t *trial) runFlow(w flowWork) error {
 		if err := c.peer.mqsc(command); err != nil {
 			return err
 		}
-		return cmp.Or(depth.await(w.outputs), c.peer.mqsc("STOP FLOW(F) IGNSTATE(YES)")) // that waits for the last commit
+		return cmp.Or(c.depth("OUT").await(w.outputs), c.peer.mqsc("STOP FLOW(F) IGNSTATE(YES)")) // that waits for the last commit
 	}
-	return t.timed(w.row, w.items, work, func() error { return cmp.Or(exactly(w.outputs, depth), c.checkOutput(w.wanted)) })
+	return t.timed(w.row, w.items, work, func() error {
+		return cmp.Or(exactly(w.outputs, c.depth("OUT")), c.checkOutput(w.wanted))
+	})
 }
 
 func (c *qmgrdConn) checkOutput(wanted string) error {
