@@ -9,11 +9,12 @@ import (
 type Counts struct {
 	Sent      int64 `json:"sent"`     // the put succeeded, or is in progress
 	Received  int64 `json:"received"` // each message once
-	Lost      int64 `json:"lost"`     // sent, but not received
+	Lost      int64 `json:"lost"`     // sent, but not received by the end of the wait
 	Doubled   int64 `json:"doubled"`
 	Reordered int64 `json:"reordered"` // a consumer had already got a later message of the same producer
 	Altered   int64 `json:"altered"`
 
+	Outstanding  int64 `json:"outstanding"`  // sent, but not received by a run that has not waited to the end
 	PutsInDoubt  int64 `json:"putsInDoubt"`  // they may have arrived, and are never lost
 	GetsInDoubt  int64 `json:"getsInDoubt"`  // missing messages that interrupted gets may have removed
 	Redelivered  int64 `json:"redelivered"`  // repeats that interrupted commits of gets account for
@@ -26,7 +27,7 @@ func (c Counts) Faulty() bool { return c.Lost+c.Doubled+c.Reordered+c.Altered > 
 // Result is the outcome of a run.
 type Result struct {
 	Counts
-	Seconds      float64 `json:"seconds"` // from the first put to the last arrival
+	Seconds      float64 `json:"seconds"` // from the start of the sending to the last arrival
 	Rate         float64 `json:"rate"`    // messages received in a second
 	LongestPause float64 `json:"longestPauseSeconds"`
 	Latency      Latency `json:"latency"`
@@ -103,7 +104,7 @@ func (r *Run) time(at time.Time, latency time.Duration) {
 	if r.lastArrival.IsZero() || r.plan.Rate > 0 { // the time before a message was due is no pause
 		pause = min(pause, latency)
 	}
-	r.longestPause = max(r.longestPause, pause)
+	r.longestPause = max(r.longestPause, pause, at.Sub(r.quietSince)) // an earlier message may have been due, and lost
 	if at.After(r.lastArrival) {
 		r.lastArrival = at
 	}
@@ -130,14 +131,18 @@ func (c *Consumer) CommitInDoubt(n int) {
 	c.run.mayRepeat += int64(n)
 }
 
-// Result returns the figures so far. Before the end of Send, Lost includes the messages that are on their way.
+// Result returns the figures so far.
 func (r *Run) Result() Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := Result{Counts: r.counts, LongestPause: r.longestPause.Seconds(), Latency: Latency{Histogram: []Bucket{}}}
 	missing := int64(len(r.pending) - r.doubtful)
 	out.GetsInDoubt = min(missing, r.interruptedGets)
-	out.Lost = missing - out.GetsInDoubt
+	if r.waited {
+		out.Lost = missing - out.GetsInDoubt
+	} else {
+		out.Outstanding = missing - out.GetsInDoubt
+	}
 	out.Redelivered = min(out.Doubled, r.mayRepeat)
 	out.Doubled -= out.Redelivered
 	if out.Received == 0 {

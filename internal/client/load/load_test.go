@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 	"slices"
 	"strings"
@@ -140,6 +141,50 @@ func TestMissingMessagesAreBounded(t *testing.T) {
 	if err == nil || got.Lost != missingBacklogs*10+1 {
 		t.Errorf("got %+v and %v", got.Counts, err)
 	}
+}
+
+func TestPauseIncludesAnOutageThatLosesMessages(t *testing.T) {
+	for lastLost, want := range map[int]float64{300: 2, 1000: 30} { // the second lasts until the run gives up
+		plan := smallPlan(1000)
+		plan.Rate, plan.Backlog = 100, 1000
+		got, _ := through(t, plan, func(n int, body []byte, c *Consumer) error {
+			if n <= 100 || n > lastLost {
+				deliver(c, body)
+			}
+			return nil
+		})
+		if got.Lost != int64(lastLost-100) || math.Abs(got.LongestPause-want) > 0.05 {
+			t.Errorf("got %+v, want a pause of %v seconds", got, want)
+		}
+	}
+}
+
+func TestBatchesKeepTheRate(t *testing.T) {
+	for _, tc := range []struct{ batch, count, seconds, want int }{{1, 50, 60, 50}, {50, 100, 60, 100}, {100, 100, 60, 100}, {100, 0, 5, 50}} {
+		plan := smallPlan(int64(tc.count))
+		plan.Rate, plan.Backlog, plan.Batch, plan.Duration = 10, 1000, tc.batch, time.Duration(tc.seconds)*time.Second
+		got, err := through(t, plan, func(_ int, body []byte, c *Consumer) error { deliver(c, body); return nil })
+		if err != nil || got.Received != int64(tc.want) || math.Abs(got.Rate-10) > 0.01 || got.LongestPause > 0 {
+			t.Errorf("%+v: got %+v and %v", tc, got, err)
+		}
+	}
+}
+
+func TestAbandonedRunCallsNothingLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, abandon := context.WithCancel(t.Context())
+		defer abandon()
+		r, n := New(smallPlan(100)), 0
+		err := r.Send(ctx, ctx, []Sender{func(ctx context.Context, _ [][]byte) error {
+			if n++; n == 5 {
+				abandon()
+			}
+			return ctx.Err()
+		}})
+		if got, want := r.Result().Counts, (Counts{Sent: 4, Outstanding: 4, PutsInDoubt: 1}); err != nil || got != want {
+			t.Errorf("got %+v and %v", got, err)
+		}
+	})
 }
 
 func TestProducersShareTheCount(t *testing.T) {

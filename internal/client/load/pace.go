@@ -3,6 +3,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -22,7 +23,12 @@ type Pace struct {
 type SendFunc func(sending context.Context, producer, n int, due time.Time) error
 
 // Drive calls send in a goroutine for each producer, until the duration or the count is reached, ctx ends or a send fails.
+// With a rate, a batch is due when its last message is, so the sends are never ahead of the rate.
 func (p Pace) Drive(ctx context.Context, send SendFunc) error {
+	if p.Rate > 0 {
+		fitting := int64(min(max(p.Rate*p.Duration.Seconds(), 1), 1<<62))
+		p.Count = min(cmp.Or(p.Count, fitting), fitting)
+	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var claimed atomic.Int64
@@ -54,10 +60,7 @@ func (p Pace) produce(ctx context.Context, start time.Time, claimed *atomic.Int6
 			return nil
 		}
 		if p.Rate > 0 {
-			seconds := float64(before) / p.Rate
-			if seconds >= p.Duration.Seconds() {
-				return nil
-			}
+			seconds := min(float64(before+n)/p.Rate, p.Duration.Seconds())
 			// A timer can fire a millisecond late. That is no delay of the server, so nothing is due before the producer has woken.
 			if next := start.Add(time.Duration(seconds * float64(time.Second))); next.After(time.Now()) {
 				if !Sleep(ctx, time.Until(next)) {

@@ -26,7 +26,7 @@ const (
 // ErrInDoubt is the result of a Sender that does not know whether its messages were put. They are not sent again.
 var ErrInDoubt = errors.New("the outcome of the put is unknown")
 
-// A Sender puts the bodies in order. After an error other than ErrInDoubt, none of them was put.
+// A Sender puts the bodies in order. After an error other than ErrInDoubt, none of them was put, unless ctx has ended.
 type Sender func(ctx context.Context, bodies [][]byte) error
 
 // Plan describes a run.
@@ -57,6 +57,7 @@ type Run struct {
 	quietSince                    time.Time // the last arrival, or the put that ended an empty backlog
 	highest, longestPause         time.Duration
 	interruptedGets, mayRepeat    int64
+	waited                        bool // Send has waited to the end, so what is missing is lost
 }
 
 // progress has the highest sequence numbers of a producer.
@@ -104,6 +105,7 @@ func (r *Run) Probe(ctx context.Context, send Sender, interval time.Duration) er
 // Send sends the load with a Sender for each producer, and waits for its arrival. The end of sending, which must be derived
 // from ctx, only stops further puts. The end of ctx also abandons the puts in progress and the wait.
 func (r *Run) Send(ctx, sending context.Context, senders []Sender) error {
+	defer r.finish(ctx)
 	ctx, abandon := context.WithCancel(ctx)
 	defer abandon()
 	sending, stopSending := context.WithCancel(sending)
@@ -140,6 +142,16 @@ func (r *Run) Send(ctx, sending context.Context, senders []Sender) error {
 	}
 }
 
+// finish notes the end of Send, and a pause that has lasted until then.
+func (r *Run) finish(ctx context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.waited = ctx.Err() == nil
+	if r.backlog > 0 && len(r.pending) > 0 {
+		r.longestPause = max(r.longestPause, time.Since(r.quietSince))
+	}
+}
+
 func (r *Run) sendBatch(ctx, sending context.Context, send Sender, producer uint32, bodies [][]byte, due time.Time) error {
 	first, err := r.reserve(sending, producer, len(bodies))
 	if first == 0 {
@@ -155,7 +167,7 @@ func (r *Run) sendBatch(ctx, sending context.Context, send Sender, producer uint
 	if err == nil {
 		return nil
 	}
-	inDoubt := errors.Is(err, ErrInDoubt)
+	inDoubt := errors.Is(err, ErrInDoubt) || ctx.Err() != nil
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts.Sent -= int64(len(bodies))

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
@@ -26,11 +28,38 @@ type manager struct {
 	control *mq.Conn    // for inquiries and the run's objects; nil for a context
 	admin   *api.Client // nil with --connect
 	socket  string      // blank unless it is local
+
+	stderr        io.Writer
+	down, wasDown atomic.Bool
+}
+
+// named says where an error occurred.
+func (m *manager) named(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("on %s: %w", m.name, err)
+}
+
+// noteOutage records the result of an attempt to reconnect, and tells the user of the first failure of an outage.
+func (m *manager) noteOutage(err error) {
+	m.wasDown.Store(true)
+	known := m.down.Swap(err != nil)
+	if err != nil && !known {
+		fmt.Fprintf(m.stderr, "note: the connection to %s is broken; reconnecting until --wait has passed\n", m.name)
+	}
+}
+
+// answers reports whether a queue manager is running. A request to a context finds that out for itself.
+func (m *manager) answers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	return m.control == nil || m.control.Backout(ctx) == nil
 }
 
 // reach finds a local queue manager or a context. client is used instead if it has an address.
 func (s *session) reach(ctx context.Context, qm string, client mq.Options) (m *manager, err error) {
-	m = &manager{options: client}
+	m = &manager{options: client, stderr: s.e.Stderr}
 	if client.Addr == "" {
 		if m.admin, err = cli.Reach(s.data, qm); err != nil {
 			return nil, err
@@ -64,6 +93,7 @@ func (m *manager) connect(ctx context.Context, reconnected func()) (*mq.Conn, er
 	o := m.options
 	o.ApplName = applName
 	o.Reconnect = &mq.Reconnect{Timeout: maxDuration, Notify: func(err error) {
+		m.noteOutage(err)
 		if err == nil {
 			reconnected()
 		}
@@ -74,7 +104,8 @@ func (m *manager) connect(ctx context.Context, reconnected func()) (*mq.Conn, er
 // queueInfo has the attributes of a queue, with the names and values of MQSC.
 type queueInfo struct {
 	Type, Target, TargType, RName, RQMName string
-	Trigger, StreamQ                       string
+	Trigger, StreamQ, QSGDisp              string
+	Cluster, ClusNL                        string
 	IPProcs, CurDepth, MaxDepth, MaxMsgL   int
 
 	name string // after resolving an alias
@@ -121,13 +152,18 @@ func (m *manager) inquire(ctx context.Context, name string) (queueInfo, error) {
 		return queueInfo{}, errors.Join(fmt.Errorf("%s is a model queue", name), q.Delete(ctx, true))
 	}
 	a, err := q.Inquire(ctx, mq.QType, mq.BaseObject, mqi.MQIA_BASE_TYPE, mqi.MQCA_REMOTE_Q_NAME, mqi.MQCA_REMOTE_Q_MGR_NAME,
-		mq.TriggerControl, mqi.MQCA_STREAM_QUEUE_NAME, mq.OpenInputCount, mq.CurrentDepth, mq.MaxDepth, mq.MaxMsgLength)
+		mq.TriggerControl, mqi.MQCA_STREAM_QUEUE_NAME, mq.OpenInputCount, mq.CurrentDepth, mq.MaxDepth, mq.MaxMsgLength,
+		mqi.MQCA_CLUSTER_NAME, mqi.MQCA_CLUSTER_NAMELIST, mqi.MQIA_QSG_DISP)
 	if errors.Is(err, mq.Reason(mqi.MQRC_SELECTOR_NOT_FOR_TYPE)) {
 		err = nil
 	}
 	info := queueInfo{Type: queueTypes[a.Int(mq.QType)], Target: a.Text(mq.BaseObject), RName: a.Text(mqi.MQCA_REMOTE_Q_NAME),
 		RQMName: a.Text(mqi.MQCA_REMOTE_Q_MGR_NAME), StreamQ: a.Text(mqi.MQCA_STREAM_QUEUE_NAME), IPProcs: a.Int(mq.OpenInputCount),
-		CurDepth: a.Int(mq.CurrentDepth), MaxDepth: a.Int(mq.MaxDepth), MaxMsgL: a.Int(mq.MaxMsgLength)}
+		CurDepth: a.Int(mq.CurrentDepth), MaxDepth: a.Int(mq.MaxDepth), MaxMsgL: a.Int(mq.MaxMsgLength),
+		Cluster: a.Text(mqi.MQCA_CLUSTER_NAME), ClusNL: a.Text(mqi.MQCA_CLUSTER_NAMELIST)}
+	if a.Int(mqi.MQIA_QSG_DISP) == mqi.MQQSGD_SHARED {
+		info.QSGDisp = "shared"
+	}
 	if a.Int(mq.TriggerControl) == mqi.MQTC_ON {
 		info.Trigger = "yes"
 	}

@@ -59,29 +59,21 @@ func (s *session) openInput(ctx context.Context, conn *mq.Conn, readAhead bool) 
 	o := mq.SubOptions{Topic: s.topic, NewOnly: true, ReadAhead: readAhead}
 	if s.persistent { // so that the publications survive a restart
 		o.Durable, o.Name, o.Expiry = true, fmt.Sprintf("QMGRD.BENCH.%X", s.correlID[:8]), s.plan.Duration+s.expiry()
-		s.cleanups = append(s.cleanups, func(ctx context.Context) error { return s.removeSubscription(ctx, o) })
 	}
 	sub, err := conn.Subscribe(context.WithoutCancel(ctx), o)
 	if err != nil {
-		s.cleanups = nil // a run on a topic has no other
 		return nil, err
 	}
+	if o.Durable {
+		s.remove = func(ctx context.Context) error { // with this handle, because another one would need RESUME authority
+			_ = conn.Backout(ctx) // if it fails, so does the removal
+			if err := sub.Remove(ctx); err != nil {
+				return fmt.Errorf("the run's subscription is left on %s until it expires; run DELETE SUB(%s): %w", s.to.name, o.Name, err)
+			}
+			return nil
+		}
+	}
 	return &sub.Queue, nil
-}
-
-// removeSubscription resumes a durable subscription whose consumer has disconnected, and removes it.
-func (s *session) removeSubscription(ctx context.Context, o mq.SubOptions) error {
-	sub, err := s.to.control.Subscribe(ctx, o)
-	for isAny(err, mqi.MQRC_SUBSCRIPTION_IN_USE) && load.Sleep(ctx, retryPause) {
-		sub, err = s.to.control.Subscribe(ctx, o)
-	}
-	if err == nil {
-		err = sub.Remove(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("the run's subscription is left on %s until it expires; run DELETE SUB(%s): %w", s.to.name, o.Name, err)
-	}
-	return nil
 }
 
 func getSingly(ctx context.Context, q *mq.Queue, o mq.GetOptions, counter *load.Consumer) error {
@@ -125,8 +117,8 @@ func getInUnits(ctx context.Context, conn *mq.Conn, q *mq.Queue, o mq.GetOptions
 }
 
 // getRequest selects the run's messages over HTTPS.
-func (s *session) getRequest(waitMillis int64) api.GetRequest {
-	r := api.GetRequest{Appl: applName, Properties: true, WaitMillis: waitMillis}
+func (s *session) getRequest(wait time.Duration) api.GetRequest {
+	r := api.GetRequest{Appl: applName, Properties: true, WaitMillis: wait.Milliseconds()}
 	if s.topic != "" {
 		r.Subscription = &api.Subscription{Topic: s.topic}
 	} else {
@@ -137,8 +129,14 @@ func (s *session) getRequest(waitMillis int64) api.GetRequest {
 
 // receiveOverHTTPS receives from a context. Once the probe has arrived, it repeats a request whose queue manager has gone.
 func (s *session) receiveOverHTTPS(ctx context.Context, counter *load.Consumer) error {
+	broken := false
 	for {
-		taken, err := s.to.admin.Get(ctx, s.getRequest(api.Forever), api.ReceiverFunc(func(_ []byte, m *api.Message) error {
+		taken, err := s.to.admin.Get(ctx, s.getRequest(maxDuration), api.ReceiverFunc(func(_ []byte, m *api.Message) error {
+			if broken {
+				broken = false
+				s.reconnections.Add(1)
+				s.to.noteOutage(nil)
+			}
 			counter.Got(m.Data(), time.Now(), m.BackoutCount > 0)
 			return nil
 		}))
@@ -150,10 +148,9 @@ func (s *session) receiveOverHTTPS(ctx context.Context, counter *load.Consumer) 
 		if err != nil && !s.run.Probed() || !load.Sleep(ctx, retryPause) {
 			return err
 		}
-		if taken.Received > 0 {
-			s.reconnections.Add(1)
-			counter.CommitInDoubt(taken.Received - taken.Removed)
-		}
+		broken = true
+		s.to.noteOutage(err)
+		counter.CommitInDoubt(taken.Received - taken.Removed)
 	}
 }
 

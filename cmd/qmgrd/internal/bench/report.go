@@ -50,7 +50,7 @@ func (s *session) newReport(before, after *sample) *report {
 	return r
 }
 
-// showProgress updates one line of a terminal until ctx ends, and then erases it.
+// showProgress updates one line of a terminal until ctx ends, and then erases it. A note can overwrite that line.
 func (s *session) showProgress(ctx context.Context) {
 	if !cli.IsTerminal(s.e.Stderr) {
 		return
@@ -61,7 +61,7 @@ func (s *session) showProgress(ctx context.Context) {
 	for load.Sleep(ctx, progressInterval) {
 		r := s.run.Result()
 		rate := int64(float64(r.Received-before) / progressInterval.Seconds())
-		fmt.Fprintf(s.e.Stderr, "%s%s sent, %s received, %s a second", erase, humanize.Comma(r.Sent), humanize.Comma(r.Received),
+		fmt.Fprintf(s.e.Stderr, "%s%s sent, %s received, %s a second\r", erase, humanize.Comma(r.Sent), humanize.Comma(r.Received),
 			humanize.Comma(rate))
 		before = r.Received
 	}
@@ -87,6 +87,9 @@ func (r *report) print(e *cli.Env, asJSON bool) error {
 		cli.Counted(r.Consumers, "consumer"), units)
 	line("Messages", "%s sent, %s received: %d lost, %d doubled, %d reordered, %d altered", humanize.Comma(r.Sent), humanize.Comma(r.Received),
 		r.Lost, r.Doubled, r.Reordered, r.Altered)
+	if r.Outstanding > 0 {
+		line("Pending", "%s had not arrived when the wait was cut short", cli.Counted(int(r.Outstanding), "message"))
+	}
 	if r.PutsInDoubt+r.GetsInDoubt+r.Redelivered > 0 {
 		line("In doubt", "%s, %d missing after an interrupted get, %d repeated after an interrupted commit",
 			cli.Counted(int(r.PutsInDoubt), "put"), r.GetsInDoubt, r.Redelivered)
@@ -101,11 +104,11 @@ func (r *report) print(e *cli.Env, asJSON bool) error {
 		}
 		line("Rate", "%s messages a second (%s/s) for %s", rate, humanize.IBytes(uint64(r.Rate*float64(r.Size))), shortTime(r.Seconds))
 		line("Latency", "median %s, p99 %s, highest %s", shortTime(r.Latency.Median), shortTime(r.Latency.P99), shortTime(r.Latency.Highest))
-		line("Pause", "longest %s, %s", shortTime(r.LongestPause), cli.Counted(int(r.Reconnections), "reconnection"))
 	}
+	line("Pause", "longest %s, %s", shortTime(r.LongestPause), cli.Counted(int(r.Reconnections), "reconnection"))
 	if u := r.Server; u != nil {
 		if u.Syncs > 0 {
-			line("Disk", "%s a sync, %.1f commits for each of %s syncs", shortTime(u.SyncSeconds), u.CommitsPerSync, humanize.Comma(u.Syncs))
+			line("Disk", "%s, %s and %.1f commits a sync", cli.Counted(int(u.Syncs), "sync"), shortTime(u.SyncSeconds), u.CommitsPerSync)
 		}
 		line("CPU", "queue manager %.2f, this command %.2f, of %s", u.CPUs, u.BenchCPUs, cli.Counted(u.MachineCPUs, "CPU"))
 		if u.Limit != "" {

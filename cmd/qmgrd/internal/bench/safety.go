@@ -35,7 +35,7 @@ func (s *session) inspect(ctx context.Context) error {
 	target, err := s.to.describe(ctx, s.receiveQueue)
 	switch {
 	case errors.Is(err, mq.UnknownObject):
-		return err
+		return s.to.named(err)
 	case err != nil && s.force:
 		return nil
 	case err != nil:
@@ -46,10 +46,10 @@ func (s *session) inspect(ctx context.Context) error {
 	if err := s.fit(s.to, target); err != nil || s.force {
 		return err
 	}
-	if danger := s.to.queueDanger(target); danger != nil || s.from == s.to && s.queue == s.receiveQueue {
+	if danger := s.to.queueDanger(target); danger != nil || s.ownQueue {
 		return refusal(danger)
 	}
-	return refusal(s.routeDanger(ctx, target.name))
+	return refusal(s.routeDanger(ctx, target))
 }
 
 func refusal(danger error) error {
@@ -82,6 +82,8 @@ func (m *manager) queueDanger(q queueInfo) error {
 	switch {
 	case q.IPProcs > 0:
 		return fmt.Errorf("another application has %s on %s open for input", q.name, m.name)
+	case q.QSGDisp == "shared":
+		return m.cannotInspect(q.name, errors.New("it is shared, so an application on another member may read it"))
 	case q.Trigger == "yes":
 		return fmt.Errorf("%s on %s has TRIGGER, so a message may start an application", q.name, m.name)
 	case q.StreamQ != "":
@@ -91,16 +93,17 @@ func (m *manager) queueDanger(q queueInfo) error {
 }
 
 // routeDanger checks that the sender's queue leads to the target, which is a local queue of the receiver, and nowhere else.
-func (s *session) routeDanger(ctx context.Context, target string) error {
+func (s *session) routeDanger(ctx context.Context, target queueInfo) error {
 	first, err := s.from.describe(ctx, s.queue)
 	if err != nil {
 		return s.from.cannotInspect(s.queue, err)
 	}
-	if first.Type == "QREMOTE" && first.RName == target && first.RQMName == s.to.name {
+	clustered := target.Cluster+target.ClusNL != "" // a put that names it may go to another instance
+	if !clustered && first.Type == "QREMOTE" && first.RName == target.name && first.RQMName == s.to.name {
 		return nil // a trace would need a route back
 	}
 	last := route.Hop{QMgr: s.from.name, Queue: first.name}
-	if first.Type != "QLOCAL" {
+	if clustered || first.Type != "QLOCAL" {
 		hops, err := s.from.trace(ctx, route.Target{Queue: s.queue})
 		if err != nil {
 			return s.from.cannotInspect("the route of "+s.queue, err)
@@ -114,8 +117,8 @@ func (s *session) routeDanger(ctx context.Context, target string) error {
 			return s.from.cannotInspect("the route of "+s.queue, errors.New(gap))
 		}
 	}
-	if last.QMgr != s.to.name || last.Queue != target {
-		return fmt.Errorf("%s leads to %s on %s, not to %s on %s", s.queue, last.Queue, last.QMgr, target, s.to.name)
+	if last.QMgr != s.to.name || last.Queue != target.name {
+		return fmt.Errorf("%s leads to %s on %s, not to %s on %s", s.queue, last.Queue, last.QMgr, target.name, s.to.name)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (s *session) newSender(ctx context.Context) (load.Sender, error) {
 			case isAny(err, mq.CallInterrupted, mq.ConnectionBroken):
 				return load.ErrInDoubt
 			case !backedOut(err) || !load.Sleep(ctx, retryPause):
-				return err
+				return s.from.named(err)
 			}
 		}
 	}, nil
@@ -95,7 +95,9 @@ func backOut(ctx context.Context, conn *mq.Conn, cause error) {
 
 // leave disconnects from a queue manager that is ending, and reconnects. Package mq does that only in a call outside a unit of work
 // that the queue manager refuses, so leave opens a queue that does not exist.
-func leave(ctx context.Context, conn *mq.Conn) { _, _ = conn.Open(ctx, "QMGRD.BENCH.RECONNECT", mq.InquireMode) }
+func leave(ctx context.Context, conn *mq.Conn) {
+	_, _ = conn.Open(ctx, "QMGRD.BENCH.RECONNECT", mq.InquireMode)
+}
 
 func isAny(err error, reasons ...mq.Reason) bool {
 	e, ok := errors.AsType[*mq.Error](err)

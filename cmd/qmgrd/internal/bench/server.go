@@ -23,7 +23,7 @@ import (
 
 const (
 	sampleTime = 2 * time.Second
-	clueTime   = 20 * time.Second
+	traceTime  = 10 * time.Second
 	// saturated is the share of a run for which the disk or the CPUs must be busy to count as its limit.
 	saturated = 0.75
 	// minSampled is the length in seconds of the shortest run with figures of the server. CPU time is counted in steps of 10 ms.
@@ -105,25 +105,58 @@ func useBetween(before, after *sample, seconds float64) *serverUse {
 
 // clues says where missing messages may be. It leaves out what the user may not see.
 func (s *session) clues(ctx context.Context) (clues []explain.Step) {
-	ctx, cancel := context.WithTimeout(ctx, clueTime)
+	wait := min(s.plan.Wait, traceTime)
+	if ctx.Err() != nil { // the user wants no more waiting
+		wait = 0
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+answerTime)
 	defer cancel()
+	if s.topic != "" && s.to.wasDown.Load() && (s.to.control == nil || !s.persistent) {
+		clues = append(clues, explain.Step{Stage: "Outage", Text: "the connection to " + s.to.name + " broke, which ended the subscription; " +
+			"it is durable only with --persistent, and not through a context"})
+	}
 	for _, m := range slices.Compact([]*manager{s.from, s.to}) {
 		clues = append(clues, m.deadLetters(ctx, hex.EncodeToString(s.correlID[:]))...)
 	}
 	if s.from.admin == nil || s.ownQueue {
 		return clues
 	}
-	result, err := s.from.admin.Explain(ctx, api.ExplainRequest{Queue: s.queue, Topic: s.topic, Size: uint(s.plan.Size), Route: true,
-		Wait: uint(min(s.plan.Wait, clueTime/2)/time.Second) + 1, Descriptor: api.Descriptor{Persistent: &s.persistent}})
+	return append(clues, s.routeClues(ctx, wait)...)
+}
+
+// routeClues says what would become of one more message, and how many wait where it would go first.
+func (s *session) routeClues(ctx context.Context, wait time.Duration) (clues []explain.Step) {
+	add := func(stage, text string) { clues = append(clues, explain.Step{Stage: stage, Text: text}) }
+	request := api.ExplainRequest{Queue: s.queue, Topic: s.topic, Size: uint(s.plan.Size), Persistent: &s.persistent}
+	result, err := s.from.admin.Explain(ctx, request)
 	if err != nil {
-		return clues
+		return nil
 	}
-	for _, step := range result.Steps {
-		if result.Reason != 0 || slices.Contains([]string{"Route", "Unknown", "Restart"}, step.Stage) {
-			clues = append(clues, step)
+	for _, d := range result.Destinations { // before the trace adds a message
+		if q, err := s.from.describe(ctx, d.Queue); err == nil && q.CurDepth > 0 {
+			add("Waiting", fmt.Sprintf("%s on %s has %s; any of this run expire within %v", d.Queue, s.from.name,
+				cli.Counted(q.CurDepth, "message"), s.expiry()))
 		}
 	}
+	if result.Reason != 0 || result.Cause != "" { // the message does not leave the sender
+		return append(clues, stepsOf(result, explain.ResultStage, "Exclude", "Remedy")...)
+	}
+	request.Route, request.Wait = true, uint(wait/time.Second)+1
+	if result, err = s.from.admin.Explain(ctx, request); err != nil || result.Route == nil {
+		return clues
+	}
+	for _, q := range result.Route.Queues {
+		add("Route", "queue "+q.Queue+" on "+q.QMgr)
+	}
+	clues = append(clues, stepsOf(result, "Exclude", "Refused", "Unknown")...)
+	if !s.persistent && (s.from.wasDown.Load() || s.to.wasDown.Load()) {
+		clues = append(clues, stepsOf(result, "Restart")...)
+	}
 	return clues
+}
+
+func stepsOf(result *explain.Result, stages ...string) []explain.Step {
+	return slices.DeleteFunc(slices.Clone(result.Steps), func(step explain.Step) bool { return !slices.Contains(stages, step.Stage) })
 }
 
 // deadLetters counts the messages with a CorrelId on DEADQ and on the last resort.

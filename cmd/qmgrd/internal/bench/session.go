@@ -26,7 +26,8 @@ const (
 	// A publication is discarded until the subscription is known along its route, so its probe is repeated.
 	topicProbeInterval = 250 * time.Millisecond
 	cleanupTime        = 30 * time.Second
-	disconnectTime     = 5 * time.Second
+	// answerTime is how long a run that has ended waits for a queue manager that may be down.
+	answerTime = 3 * time.Second
 )
 
 var errInterrupted = errors.New("interrupted")
@@ -43,7 +44,7 @@ type session struct {
 
 	conns         []*mq.Conn // of the producers and consumers
 	controls      []*mq.Conn
-	cleanups      []func(context.Context) error
+	remove        func(context.Context) error // deletes the run's queue, subscription or remaining messages; nil if it has none
 	reconnections atomic.Int64
 }
 
@@ -130,7 +131,7 @@ func (s *session) execute(ctx, sending context.Context, abandon context.CancelCa
 	for _, receive := range receivers {
 		background.Go(func() {
 			if err := receive(receiving); receiving.Err() == nil {
-				abandon(err)
+				abandon(s.to.named(err))
 			}
 		})
 	}
@@ -157,10 +158,10 @@ func (s *session) execute(ctx, sending context.Context, abandon context.CancelCa
 	stopReceiving()
 	background.Wait()
 	if ctx.Err() != nil {
-		return nil, context.Cause(ctx) // what has not arrived yet is not known to be lost
+		err = cli.WithCode(cli.ExitRefused, fmt.Errorf("the run ended early: %w", context.Cause(ctx)))
 	}
 	r := s.newReport(before, after)
-	if r.Lost > 0 {
+	if r.Lost+r.Outstanding > 0 {
 		r.Clues = s.clues(ctx)
 	}
 	return r, err
@@ -181,7 +182,7 @@ func leaveOnQuiesce(ctx context.Context, conn *mq.Conn) {
 func (s *session) prepare(ctx context.Context) (senders []load.Sender, receivers []receiver, err error) {
 	if s.topic == "" {
 		if err := s.openQueue(ctx); err != nil {
-			return nil, nil, err
+			return nil, nil, s.from.named(err)
 		}
 	}
 	if err := s.inspect(ctx); err != nil {
@@ -191,12 +192,14 @@ func (s *session) prepare(ctx context.Context) (senders []load.Sender, receivers
 	receivers, senders = make([]receiver, s.consumers), make([]load.Sender, s.plan.Producers)
 	for i := 0; i < len(receivers) && err == nil; i++ {
 		receivers[i], err = s.newReceiver(ctx)
+		err = s.to.named(err)
 	}
 	for i := 0; i < len(senders) && err == nil; i++ {
 		senders[i], err = s.newSender(ctx)
+		err = s.from.named(err)
 	}
 	if err == nil && s.topic == "" && !s.ownQueue {
-		s.cleanups = append(s.cleanups, s.sweep)
+		s.remove = s.sweep
 		fmt.Fprintf(s.e.Stderr, "note: an application that starts to read %s on %s during the run can get its messages\n",
 			s.receiveQueue, s.to.name)
 	}
@@ -217,7 +220,7 @@ func (s *session) openQueue(ctx context.Context) error {
 	if !s.ownQueue {
 		return q.Close(ctx)
 	}
-	s.cleanups = append(s.cleanups, func(ctx context.Context) error {
+	s.remove = func(ctx context.Context) error {
 		err := q.Delete(ctx, true)
 		if errors.Is(err, mq.CallInterrupted) {
 			err = q.Delete(ctx, true)
@@ -226,7 +229,7 @@ func (s *session) openQueue(ctx context.Context) error {
 			return fmt.Errorf("the run's queue may be left on %s; run DELETE QLOCAL(%s) PURGE: %w", s.from.name, s.queue, err)
 		}
 		return nil
-	})
+	}
 	if s.receiveQM != "" {
 		return fmt.Errorf("--receive cannot be combined with the model queue %s", name)
 	}
@@ -235,19 +238,27 @@ func (s *session) openQueue(ctx context.Context) error {
 
 // cleanUp removes the run's objects and messages, and disconnects.
 func (s *session) cleanUp() (err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.e.Ctx), cleanupTime)
+	ctx, stop := context.WithCancelCause(context.WithoutCancel(s.e.Ctx))
+	defer stop(nil)
+	ctx, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
-	disconnect(s.conns) // first, because their handles and units of work would keep the queue in use
-	for _, cleanup := range slices.Backward(s.cleanups) {
-		err = errors.Join(err, cleanup(ctx))
+	if s.remove != nil {
+		if !s.to.answers(ctx) {
+			stop(fmt.Errorf("%s does not answer", s.to.name))
+		}
+		if s.topic == "" { // their handles and units of work would keep the queue in use
+			disconnect(ctx, s.conns)
+			s.conns = nil
+		}
+		err = s.remove(ctx)
 	}
-	disconnect(s.controls)
+	disconnect(ctx, slices.Concat(s.conns, s.controls))
 	return err
 }
 
 // disconnect ends connections in order if it can. Nothing is lost otherwise, because no unit of work is to be committed.
-func disconnect(conns []*mq.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), disconnectTime)
+func disconnect(ctx context.Context, conns []*mq.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, conn := range conns {
