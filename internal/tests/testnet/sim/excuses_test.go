@@ -9,7 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// excuse is an exception in docs/guarantees.md, docs/restore.md or docs/reference/exceptions.md.
+// excuse is an exception in docs/message-loss.md, docs/restore.md or docs/reference/exceptions.md.
 type excuse struct {
 	anchor string // the page marks the exception with <!-- exception: anchor -->
 	quote  string // a summary, for reports
@@ -220,7 +220,7 @@ var excuses = []excuse{
 
 func TestExcusesAreTheExceptionsInTheManual(t *testing.T) {
 	var exceptions []string
-	for _, name := range []string{"guarantees.md", "restore.md", "reference/exceptions.md"} {
+	for _, name := range []string{"message-loss.md", "restore.md", "reference/exceptions.md"} {
 		page, err := os.ReadFile("../../../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)
