@@ -116,7 +116,7 @@ func TestAuthority(t *testing.T) {
 		r.mqsc("DISPLAY FLSTATUS(F)", "neither GET nor PUT")
 		request(client, "F.IN", "HELD@FAR", 0)
 		r.equal("replies to another queue manager", r.depth("FAR"), 1)
-		request(qmgr.ConnectOptions{Internal: true, Partner: "FAR"}, "F.IN", "HELD", 0)
+		request(qmgr.ConnectOptions{Caller: qmgr.CallerComponent, Partner: "FAR"}, "F.IN", "HELD", 0)
 		r.equal("replies for a channel", r.depth("HELD"), 1)
 	})
 	scenario(t, "a flow runs as its USERID", func(r *rig) {

@@ -42,9 +42,13 @@ func (e *Engine) newSession(ctx context.Context, appl string) *session {
 func (s *session) connect() (err error) {
 	if s.conn == nil {
 		s.handles = map[openQueue]qmgr.Handle{}
+		caller := qmgr.CallerFlow
+		if s.internal {
+			caller = qmgr.CallerFlowKeeper
+		}
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
-			Internal: s.internal, Essential: s.internal, SkipDamaged: true, Flow: true, WaitsFor: s.waitsFor,
+			Caller: caller, WaitsFor: s.waitsFor,
 			Reserve: s.reserve, ReserveAbove: shortMessage,
 		})
 	}

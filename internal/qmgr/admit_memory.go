@@ -19,10 +19,10 @@ import (
 // anyPut is the work that depends on the depth of a queue.
 const anyPut = alarm.Backlog | alarm.Put
 
-// MakeEssential sets ConnectOptions.Essential, for a connection that is about to end and holds messages that it cannot back out.
+// MakeEssential exempts a connection from the memory alarm. It is for one that is about to end and holds messages that it cannot back out.
 func (c *Conn) MakeEssential() { c.madeEssential.Store(true) }
 
-func (c *Conn) isEssential() bool { return c.opt.Essential || c.madeEssential.Load() }
+func (c *Conn) isEssential() bool { return c.has(exemptFromAlarm) || c.madeEssential.Load() }
 
 // stageIfMemoryAllows is stage, after checkMemory. A put that fails takes no get's place.
 func (p *putting) stageIfMemoryAllows() mqi.RC {
@@ -77,7 +77,7 @@ func (p *putting) work() *uow {
 // storesReply reports whether a flow moves a reply to its aggregation. That adds nothing, and only completing aggregations frees them.
 func (p *putting) storesReply() bool {
 	name := p.to.queue.obj.Name
-	return p.c.opt.Flow && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
+	return p.c.has(storesAggregationReplies) && strings.HasPrefix(name, objdef.AggregationPrefix) && strings.HasSuffix(name, ".REPLY")
 }
 
 // refuseForMemory counts a refusal, unless the connection only explains a put, and returns its cause.
@@ -283,10 +283,10 @@ const freeHandles = 4
 // lasting says that the object outlives the connection.
 func (c *Conn) mayHold(op, object string, lasting bool) error {
 	work := alarm.Resource
-	switch o := &c.opt; {
-	case o.Internal, o.Commands, o.Flow, o.Brief && c.who.Admin: // their number is bounded
+	switch {
+	case c.has(boundedInNumber), c.has(lastsOneRequest) && c.who.Admin: // their number is bounded
 		work = 0
-	case c.who.Admin, o.Brief:
+	case c.who.Admin, c.has(lastsOneRequest):
 		work = alarm.AdminResource
 	}
 	if lasting {

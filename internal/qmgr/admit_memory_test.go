@@ -42,7 +42,7 @@ func TestOnlyAFlowStoresRepliesDuringAnAlarm(t *testing.T) {
 		return c.Put(bg, h, &md, &pmo, []byte("reply"))
 	}
 	wantRC(t, putDuringAlarm(ConnectOptions{ApplType: mqi.MQAT_BROKER}), mqi.MQRC_STORAGE_NOT_AVAILABLE) // any client can claim the type
-	wantRC(t, putDuringAlarm(ConnectOptions{ApplType: mqi.MQAT_BROKER, Flow: true}), 0)
+	wantRC(t, putDuringAlarm(ConnectOptions{ApplType: mqi.MQAT_BROKER, Caller: CallerFlow}), 0)
 }
 
 // alarmRig has a backlog on IN and on OUT, and an empty queue EMPTY.

@@ -66,7 +66,7 @@ var neverWait = auth.WithWaitPolicy(context.Background(), func(func()) bool { re
 
 // lookupContext has the auth.WaitPolicy of the connection's calls.
 func (c *Conn) lookupContext() context.Context {
-	if c.opt.NoLookupWait {
+	if c.has(cannotWaitForDirectory) {
 		return neverWait
 	}
 	return context.Background()

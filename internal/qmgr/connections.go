@@ -209,13 +209,13 @@ func (cs *Connections) ClientHost() ClientHost {
 
 // Clients returns the connections of the programs that use the client protocol, AMQP or MQTT.
 func (cs *Connections) Clients() []*Conn {
-	return slices.DeleteFunc(cs.list(), func(c *Conn) bool { return c.opt.Broken == nil || c.opt.Internal || c.opt.Partner != "" })
+	return slices.DeleteFunc(cs.list(), func(c *Conn) bool { return c.opt.Broken == nil || c.has(notAnApplication) || c.opt.Partner != "" })
 }
 
 // Applications returns the program of each connection that is not the queue manager's own.
 func (cs *Connections) Applications() (list []Application) {
 	for _, c := range cs.list() {
-		if !c.opt.Internal {
+		if !c.has(notAnApplication) {
 			list = append(list, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
 		}
 	}

@@ -85,7 +85,7 @@ func TestDamagedMessageIsPassedOver(t *testing.T) {
 
 func TestServersPassADamagedMessageWithinTheCall(t *testing.T) {
 	testtier.Long(t)
-	for _, o := range []ConnectOptions{{Internal: true}, {SkipDamaged: true}} {
+	for _, o := range []ConnectOptions{{Caller: CallerComponent}, {Caller: skipsDamaged}} {
 		r := newRig(t, onDisk)
 		r.define("QLOCAL", "A", "DEFPSIST", "YES")
 		h := r.openQ(r.c, "A", mqi.MQOO_OUTPUT)

@@ -16,7 +16,7 @@ const maxNestedLetters = 16
 // markForeignLetter marks a dead letter if the connection's user has neither GET nor PUT on its destination. It examines every nested
 // header, because each retry uncovers the next one.
 func (c *Conn) markForeignLetter(head *msghead.Head, body []byte) {
-	if head.MD.Format != mqi.MQFMT_DEAD_LETTER_HEADER || c.who.Admin || c.opt.Internal && c.opt.Partner == "" || c.onlyMoves {
+	if head.MD.Format != mqi.MQFMT_DEAD_LETTER_HEADER || c.who.Admin || c.has(trustedWithAddresses) && c.opt.Partner == "" || c.onlyMoves {
 		return
 	}
 	md := head.MD

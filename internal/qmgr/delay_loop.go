@@ -180,7 +180,7 @@ func (d *delays) move(list []delayed) {
 	if len(list) == 0 {
 		return
 	}
-	c, err := d.m.Connect(d.m.ctx, auth.System(d.m.opt.User), ConnectOptions{ApplName: "delivery delay", Internal: true, NoLookupWait: true,
+	c, err := d.m.Connect(d.m.ctx, auth.System(d.m.opt.User), ConnectOptions{ApplName: "delivery delay", Caller: callerDelayMover,
 		WaitsFor: d.waitsFor})
 	if err != nil {
 		d.againIn(delayRetry, list...) // the queue manager ends

@@ -49,7 +49,7 @@ func (g *getting) fillResult(f *found, msg *readMsg, out *shaped) ([]byte, int, 
 	if g.tooSmall(n) {
 		if g.probes() {
 			body, n = nil, 0
-		} else if !g.c.opt.Whole {
+		} else if !g.c.has(getsWholeMessage) {
 			body = body[:g.max]
 		}
 		g.returned(min(n, g.max))

@@ -50,7 +50,7 @@ type handle struct {
 
 	// What follows is touched under queue.mu, but for saved, which is the connection's.
 	reader  index.Reader
-	turn    uint64 // with KeepsTurn: Queue.served when a wait last ended with a message
+	turn    uint64 // with keepsWaitTurn: Queue.served when a wait last ended with a message
 	waiters []*waiter
 	saved   *savedContext
 }

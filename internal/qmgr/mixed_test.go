@@ -318,7 +318,11 @@ func testOptionsMixed(t *testing.T, tuning rigOption) {
 		var players []*player
 		var wg sync.WaitGroup
 		for i := range uint64(8) {
-			c, err := r.m.Connect(bg, auth.Identity{User: "app", Admin: true}, ConnectOptions{ApplName: "mixed", GetsOwnPuts: i%4 != 0})
+			o := ConnectOptions{ApplName: "mixed"}
+			if i%4 != 0 {
+				o.Caller = seesOwnPuts
+			}
+			c, err := r.m.Connect(bg, auth.Identity{User: "app", Admin: true}, o)
 			wantRC(t, err, 0)
 			p := &player{medley: x, rnd: rand.New(rand.NewPCG(seed, i)), c: c}
 			players = append(players, p)

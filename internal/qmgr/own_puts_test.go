@@ -80,7 +80,7 @@ func TestWhoSeesAnUncommittedPut(t *testing.T) {
 func TestOwnPutsStayHiddenFromComponents(t *testing.T) {
 	r := newRig(t)
 	r.define("QLOCAL", "Q")
-	c, err := r.m.Connect(bg, auth.System("app"), ConnectOptions{Internal: true})
+	c, err := r.m.Connect(bg, auth.System("app"), ConnectOptions{Caller: CallerComponent})
 	wantRC(t, err, 0)
 	defer c.Break()
 	h := r.openQ(c, "Q", inOut)

@@ -22,7 +22,7 @@ func TestGetCopiesTheDataUnlessTheCallerOnlyReads(t *testing.T) {
 		return data
 	}
 	clear(getAndBackOut(r.c))
-	reader := r.connectWith("app", ConnectOptions{ReadsOnly: true})
+	reader := r.connectWith("app", ConnectOptions{Caller: leavesDataUnchanged})
 	first, second := getAndBackOut(reader), getAndBackOut(reader)
 	if string(first) != "data" || &first[0] != &second[0] {
 		t.Errorf("got %q at %p, and again at %p", first, first, second)

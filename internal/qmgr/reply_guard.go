@@ -17,7 +17,7 @@ const classFlow Class = "FLOW"
 // manager's authority, and nothing else reads the mark.
 func (c *Conn) markForeignReply(md *mqi.MD) {
 	// A user who can set ApplIdentityData can also name an administrator, so its value is kept.
-	if md.ReplyToQ == "" || c.who.Admin || c.opt.Internal || md.ApplIdentityData != "" || c.m.catalog.Count(classFlow) == 0 {
+	if md.ReplyToQ == "" || c.who.Admin || c.has(trustedWithAddresses) || md.ApplIdentityData != "" || c.m.catalog.Count(classFlow) == 0 {
 		return
 	}
 	queue := c.m.Lookup(ClassQueue, strings.TrimRight(md.ReplyToQ, " \x00"))

@@ -23,7 +23,7 @@ func (c *Conn) putter(md *mqi.MD) (who *auth.Identity, more auth.Auth) {
 	switch {
 	case c.opt.Partner != "": // a channel reports with its own authority
 		return &c.who, 0
-	case c.opt.Internal, c.who.Admin && !own:
+	case c.has(trustedWithAddresses), c.who.Admin && !own:
 		return nil, 0
 	case own, md.UserIdentifier == "":
 		return &c.who, 0

@@ -185,7 +185,7 @@ func (r *rig) adopt() {
 // connect connects an application whose gets see its own puts on shared queues.
 func (r *rig) connect() *Conn {
 	r.t.Helper()
-	return r.connectWith("app", ConnectOptions{ApplName: "amqsput", GetsOwnPuts: true})
+	return r.connectWith("app", ConnectOptions{ApplName: "amqsput", Caller: seesOwnPuts})
 }
 
 // connectAs connects an application of an administrator with that user name.

@@ -99,7 +99,7 @@ func (m *Manager) resolveRouted(ctx context.Context, c *Conn, dry *DryRun, qmNam
 		req.Local = Hop{Queue: local.base.Name, Remote: local.remote, QName: local.qName, QMgrName: local.qmName}
 	}
 	if c != nil {
-		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, !c.opt.Internal || c.opt.Channel != ""
+		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, !c.has(cannotWaitForRoute) || c.opt.Channel != ""
 	}
 	if dry != nil {
 		req.Explain = func(line string) { dry.Routing = append(dry.Routing, line) }

@@ -70,7 +70,7 @@ func TestSelectorScanStopsAtTheWaitInterval(t *testing.T) {
 func TestSelectorScanAgreesWithAFreshHandle(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r, plain, selecting, _ := selectorRig(t)
-		r.c.opt.GetsOwnPuts = false // a browse, which judges the gets, cannot see them
+		r.c.opt.Caller &^= seesOwnPuts // a browse, which judges the gets, cannot see them
 		for i := range 150 {
 			syncpoint := rapid.SampledFrom([]int32{0, syncGet}).Draw(rt, "syncpoint")
 			switch step := rapid.IntRange(0, 9).Draw(rt, "step"); step {

@@ -49,7 +49,7 @@ func (g *getting) beginShared() error {
 
 // mustSync reports whether the get has found no message in an index that may be out of date.
 func (g *getting) mustSync(err error) bool {
-	if g.q.shared == nil || g.synced || g.c.opt.SoleReader {
+	if g.q.shared == nil || g.synced || g.c.has(soleSharedReader) {
 		return false
 	}
 	_, rc := mqi.Reason(err)
@@ -104,7 +104,7 @@ func (g *getting) claimInGroup(f *found) error {
 	g.claiming = true
 	err := g.q.checkShared()
 	switch {
-	case err != nil, g.c.opt.SoleReader:
+	case err != nil, g.c.has(soleSharedReader):
 	case !g.inWork(f.persistent()):
 		err = g.c.m.sharing().CheckInput(g.q.obj.Name)
 	default:

@@ -28,7 +28,7 @@ type uncommittedPut struct {
 // orderAfterGroup brings a shared queue up to date before a put that its unit of work may get back. Otherwise that get
 // could overtake a message that another member committed before the put.
 func (p *putting) orderAfterGroup() mqi.RC {
-	if q := p.to.queue; q.shared != nil && p.syncpoint() && p.c.opt.GetsOwnPuts && p.c.hasInput(q) {
+	if q := p.to.queue; q.shared != nil && p.syncpoint() && p.c.has(seesOwnPuts) && p.c.hasInput(q) {
 		return backend.Reason(q.syncShared())
 	}
 	return 0

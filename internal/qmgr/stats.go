@@ -9,7 +9,7 @@ import (
 
 // application describes the connection for accounting. It returns nil for the queue manager's own.
 func (c *Conn) application() *statistics.Application {
-	if c.opt.Internal {
+	if c.has(notAnApplication) {
 		return nil
 	}
 	return &statistics.Application{ID: c.id, Name: c.opt.ApplName, User: contextUser(c.who.User), PID: c.opt.PID, TID: c.opt.TID,

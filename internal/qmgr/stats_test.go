@@ -225,7 +225,7 @@ func TestAccountingInterval(t *testing.T) {
 	r.clk.Advance(time.Minute)
 	r.fill(h, 1)
 	c := r.c
-	r.c, _ = r.m.Connect(bg, auth.Identity{Admin: true}, ConnectOptions{Internal: true})
+	r.c, _ = r.m.Connect(bg, auth.Identity{Admin: true}, ConnectOptions{Caller: CallerComponent})
 	got := r.events(statistics.AccountingQueue)
 	if len(got) != 1 {
 		t.Fatalf("%d messages", len(got))
@@ -261,7 +261,7 @@ func TestAccountingOverride(t *testing.T) {
 		r := newEvRig(t, "")
 		r.ok("ALTER QMGR " + tc.attrs)
 		r.ok("DEFINE QLOCAL(Q)")
-		r.c, _ = r.m.Connect(bg, auth.Identity{Admin: true}, ConnectOptions{Internal: true})
+		r.c, _ = r.m.Connect(bg, auth.Identity{Admin: true}, ConnectOptions{Caller: CallerComponent})
 		c, err := r.m.Connect(bg, auth.Identity{User: "app", Admin: true}, ConnectOptions{Options: tc.options})
 		wantRC(t, err, 0)
 		od := mqi.DefaultOD()

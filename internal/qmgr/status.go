@@ -107,7 +107,7 @@ func (q *Queue) monq() string {
 var fixedItems = map[string]func(*Conn) string{
 	"APPLTAG":  func(c *Conn) string { return c.opt.ApplName },
 	"APPLDESC": func(c *Conn) string { return c.opt.ApplDesc },
-	"APPLTYPE": func(c *Conn) string { return applType(c.opt) },
+	"APPLTYPE": applType,
 	"CHANNEL":  func(c *Conn) string { return c.opt.Channel },
 	"CONNAME":  func(c *Conn) string { return c.opt.ConnName },
 	"PID":      func(c *Conn) string { return strconv.Itoa(c.opt.PID) },
@@ -127,9 +127,9 @@ func (c *Conn) applRow() map[string]string {
 }
 
 // applType is the word DISPLAY uses for who is connected.
-func applType(o ConnectOptions) string {
+func applType(c *Conn) string {
 	switch {
-	case o.Internal || o.ApplType == mqi.MQAT_QMGR:
+	case c.has(notAnApplication) || c.opt.ApplType == mqi.MQAT_QMGR:
 		return "QMGR"
 	}
 	return "USER" // clients of channels too

@@ -93,7 +93,7 @@ func (c *Conn) traceRefusal(call string, e trace.Event, md *mqi.MD, err error) {
 		return
 	}
 	e.Refused(call, rc)
-	if !trace.Routine(rc) && (!c.opt.Internal || c.opt.Channel != "") {
+	if !trace.Routine(rc) && (!c.has(notAnApplication) || c.opt.Channel != "") {
 		detail := ""
 		if cause := errors.Unwrap(err); cause != nil {
 			detail = cause.Error()

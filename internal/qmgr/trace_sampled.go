@@ -75,7 +75,7 @@ func (p *putting) followRefusal(err error) error {
 // followRefusal leaves out the queue manager's own connections, which repeat their puts. q may be nil.
 func (s traceSource) followRefusal(q *Queue, md *mqi.MD, pmo *mqi.PMO, body []byte, err error) {
 	c := s.conn
-	if c.m.opt.Trace.Follower() == nil || c.dry != nil || c.opt.Internal && c.opt.Channel == "" {
+	if c.m.opt.Trace.Follower() == nil || c.dry != nil || c.has(notAnApplication) && c.opt.Channel == "" {
 		return
 	}
 	props, _, _ := c.propsToPut(pmo) // the put may have failed before it had a header

@@ -216,7 +216,7 @@ func TestQuiesce(t *testing.T) {
 		cancel()
 		<-ended
 		<-stubborn.Done()
-		_, err = r.m.Connect(bg, r.c.who, ConnectOptions{Internal: true})
+		_, err = r.m.Connect(bg, r.c.who, ConnectOptions{Caller: CallerComponent})
 		wantRC(t, err, mqi.MQRC_Q_MGR_STOPPING)
 	})
 }

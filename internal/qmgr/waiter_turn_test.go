@@ -9,7 +9,7 @@ func TestAWaiterThatKeepsItsTurnGoesBeforeThoseServedLater(t *testing.T) {
 	r := newRig(t, onDisk)
 	r.define("QLOCAL", "Q")
 	plain := r.c.handles[r.openQ(r.c, "Q", inOut)]
-	q, keeps := plain.queue, &Conn{opt: ConnectOptions{KeepsTurn: true}}
+	q, keeps := plain.queue, &Conn{opt: ConnectOptions{Caller: keepsWaitTurn}}
 	a, b := &handle{conn: keeps}, &handle{conn: keeps}
 	// serve makes the handles wait in that order, and returns the one that is given a message.
 	serve := func(handles ...*handle) *handle {

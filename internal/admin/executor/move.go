@@ -38,7 +38,7 @@ func (x *Request) moveQueue() *attr.Reply {
 		s.cleared[source.Name] = true
 		return command.Done("")
 	}
-	conn, err := x.m.Connect(x.ctx, x.id, qmgr.ConnectOptions{ApplName: "MOVE QLOCAL", PID: x.id.PID, Brief: true})
+	conn, err := x.m.Connect(x.ctx, x.id, qmgr.ConnectOptions{ApplName: "MOVE QLOCAL", PID: x.id.PID, Caller: qmgr.CallerRequest})
 	moved := 0
 	if err == nil {
 		defer conn.Break()

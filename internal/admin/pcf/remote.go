@@ -23,7 +23,7 @@ const (
 // Remote runs a command on another queue manager, by sending an Escape command to its command queue as user id. wait limits
 // the time for each reply message.
 func Remote(ctx context.Context, m *qmgr.Manager, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply {
-	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "remote command", Commands: true})
+	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "remote command", Caller: qmgr.CallerCommandSession})
 	if err != nil {
 		return remoteFailure(target, err)
 	}

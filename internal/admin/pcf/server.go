@@ -94,7 +94,7 @@ var ErrServerRuns = fmt.Errorf("the command server is already running")
 
 func (s *Server) open(ctx context.Context) (*qmgr.Conn, qmgr.Handle, error) {
 	c, err := s.m.Connect(ctx, auth.System(s.user), qmgr.ConnectOptions{ApplName: serverName, ApplType: mqi.MQAT_QMGR,
-		PID: os.Getpid(), SkipDamaged: true, NoLookupWait: true, Essential: true})
+		PID: os.Getpid(), Caller: qmgr.CallerCommandServer})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -244,7 +244,7 @@ func (e *Engine) agentsOf(ch *channel) (list []*agent) {
 // openQueue opens a queue on a new connection of the queue manager's own. The caller ends it with Break.
 func (e *Engine) openQueue(appl, queue string, options int32) (*qmgr.Conn, qmgr.Handle, error) {
 	c, err := e.qm.Connect(context.Background(), auth.System(e.opt.User), qmgr.ConnectOptions{ApplName: appl,
-		ApplType: mqi.MQAT_CHANNEL_INITIATOR, Internal: true})
+		ApplType: mqi.MQAT_CHANNEL_INITIATOR, Caller: qmgr.CallerComponent})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -25,7 +25,7 @@ func (r *receiver) onlyLooks(m *Message) bool {
 func (r *receiver) passLook(ctx context.Context, m *Message) error {
 	m.MD = lookonly.Transient(m.MD)
 	own, err := r.e.qm.Connect(ctx, auth.System(r.user.User), qmgr.ConnectOptions{ApplName: "qmgrd channel", ApplType: mqi.MQAT_QMGR,
-		Internal: true, Channel: r.name, ConnName: r.connName, Partner: r.partner.QMgr})
+		Caller: qmgr.CallerComponent, Channel: r.name, ConnName: r.connName, Partner: r.partner.QMgr})
 	if err != nil {
 		return r.deadLetter(ctx, m, mover.Reason(err), true)
 	}

@@ -43,7 +43,7 @@ func (s *Service) connectToMove(ctx context.Context) (*session, error) {
 }
 
 func (s *Service) connectAs(c *session, reserve func(int) error) (_ *session, err error) {
-	options := qmgr.ConnectOptions{ApplName: applName, ApplType: mqi.MQAT_QMGR, Internal: true, Essential: true, Reserve: reserve}
+	options := qmgr.ConnectOptions{ApplName: applName, ApplType: mqi.MQAT_QMGR, Caller: qmgr.CallerClusterRepository, Reserve: reserve}
 	if c.Conn, err = s.qm.Connect(s.ctx, auth.System(s.opt.User), options); err != nil {
 		return nil, err
 	}

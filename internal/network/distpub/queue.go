@@ -24,8 +24,7 @@ type systemQueues struct {
 
 // connect completes the options.
 func (q *systemQueues) connect(ctx context.Context, o qmgr.ConnectOptions) (*qmgr.Conn, error) {
-	o.ApplName, o.ApplType, o.ApplDesc, o.PID, o.Internal = "qmgrd pubsub", mqi.MQAT_QMGR, "Distributed publish/subscribe", os.Getpid(), true
-	o.ReadsOnly = true
+	o.ApplName, o.ApplType, o.ApplDesc, o.PID = "qmgrd pubsub", mqi.MQAT_QMGR, "Distributed publish/subscribe", os.Getpid()
 	return q.m.Connect(ctx, q.identity, o)
 }
 
@@ -35,7 +34,7 @@ func (q *systemQueues) transact(ctx context.Context, work func(*qmgr.Conn) error
 		q.conn = nil
 	}
 	if q.conn == nil {
-		if q.conn, err = q.connect(ctx, qmgr.ConnectOptions{Essential: true}); err != nil {
+		if q.conn, err = q.connect(ctx, qmgr.ConnectOptions{Caller: qmgr.CallerPubSubControl}); err != nil {
 			return err
 		}
 	}

@@ -131,8 +131,12 @@ func (r *reader) run(ctx context.Context) {
 func (r *reader) serve(ctx context.Context) error {
 	waitsFor := func(f mover.FailedPut) bool { return r.blockages.Waits(f, r.clock.Now()) }
 	r.memory.Patient = true
+	caller := qmgr.CallerPubSubControl
+	if r.queue == qmgr.PublicationQueue {
+		caller = qmgr.CallerForwarder
+	}
 	conn, err := r.queues.connect(ctx, qmgr.ConnectOptions{Reserve: func(n int) error { return r.memory.Reserve(ctx, n) }, WaitsFor: waitsFor,
-		Essential: r.queue != qmgr.PublicationQueue})
+		Caller: caller})
 	if err != nil {
 		return err
 	}

@@ -94,7 +94,7 @@ func (s *Service) admit(ctx context.Context, id auth.Identity) error {
 const applName = "qmgrd network"
 
 func (s *Service) connect(ctx context.Context, id auth.Identity) (*qmgr.Conn, error) {
-	return s.m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: applName, Commands: true})
+	return s.m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: applName, Caller: qmgr.CallerCommandSession})
 }
 
 // Serve is the pcf.Extension for Command. It replies later, so that the command server never waits for another queue manager.

@@ -173,7 +173,7 @@ func (c *conn) Violation(cause error) string {
 // connect makes a connection to the queue manager for the client. STOP CONN on it ends the AMQP connection.
 func (c *conn) connect(reserve func(int) error) (*qmgr.Conn, error) {
 	return c.e.qm.Connect(c.Ctx, c.User, qmgr.ConnectOptions{ApplName: c.ClientID, ApplType: mqi.MQAT_AMQP, Channel: c.Channel.Name,
-		ConnName: c.Host, KeepsTurn: true, Reserve: reserve, Broken: func() { c.Disconnect(portchannel.Administrator) }})
+		ConnName: c.Host, Caller: qmgr.CallerAMQPClient, Reserve: reserve, Broken: func() { c.Disconnect(portchannel.Administrator) }})
 }
 
 // disconnect ends a connection to the queue manager without committing anything.

@@ -52,7 +52,8 @@ func (s *session) publishWill() {
 		}
 	}
 	withRecord := s.stored != nil && w.QoS > 0 // a nonpersistent will must not need disk space
-	ctx, o := context.Background(), qmgr.ConnectOptions{ApplName: s.id, ApplDesc: "MQTT will", Essential: true, Channel: s.Channel}
+	ctx, o := context.Background(), qmgr.ConnectOptions{ApplName: s.id, ApplDesc: "MQTT will", Channel: s.Channel,
+		Caller: qmgr.CallerMQTTWill}
 	mq, err := s.e.qm.Subscriptions().ConnectTopicClient(ctx, *w.user, o)
 	if err == nil {
 		defer disconnect(mq)

@@ -117,7 +117,7 @@ func (s *Server) commandSession(r *http.Request, appl string) (*qmgr.Conn, error
 	if a := r.URL.Query().Get("appl"); a != "" {
 		appl = exchange.Clip(a)
 	}
-	c, err := exchange.Connect(s.opt.Manager, r, qmgr.ConnectOptions{ApplName: appl, Commands: true})
+	c, err := exchange.Connect(s.opt.Manager, r, qmgr.ConnectOptions{ApplName: appl, Caller: qmgr.CallerCommandSession})
 	if id := exchange.IdentityOf(r); !id.Admin && exchange.IsReason(err, mqi.MQRC_NOT_AUTHORIZED) {
 		p := exchange.ProblemOf(err)
 		p.Message += ": user " + id.User + " may not connect; the error log has the cause"

@@ -148,7 +148,8 @@ func TestOrderlyEndInAccounting(t *testing.T) {
 	if b, _ := io.ReadAll(resp.Body); !strings.HasSuffix(string(b), "{\"end\":1}\n") {
 		t.Fatalf("put: %s", b)
 	}
-	c, err := s.opt.Manager.Connect(context.Background(), auth.Identity{User: "app", Admin: true}, qmgr.ConnectOptions{Internal: true})
+	c, err := s.opt.Manager.Connect(context.Background(), auth.Identity{User: "app", Admin: true},
+		qmgr.ConnectOptions{Caller: qmgr.CallerComponent})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -89,7 +89,8 @@ func ignoreFailed(err error) error {
 }
 
 func (w *world) connect() (err error) {
-	w.c, err = w.m.Connect(bg, auth.Identity{User: "root", Admin: true}, qmgr.ConnectOptions{ApplName: "crashtest", GetsOwnPuts: true})
+	w.c, err = w.m.Connect(bg, auth.Identity{User: "root", Admin: true},
+		qmgr.ConnectOptions{ApplName: "crashtest", Caller: qmgr.CallerMQIClient})
 	return err
 }
 

@@ -155,7 +155,7 @@ func (a *Agent) drain(ctx context.Context, until time.Time) (err error) {
 		return mqi.E("MQGET", xmitq.IGQQueue, mqi.MQRC_CF_NOT_AVAILABLE)
 	}
 	if a.conn == nil {
-		options := qmgr.ConnectOptions{ApplName: "IGQ agent", ApplType: mqi.MQAT_QMGR, Internal: true, SoleReader: true, WaitsFor: a.waitsFor}
+		options := qmgr.ConnectOptions{ApplName: "IGQ agent", ApplType: mqi.MQAT_QMGR, Caller: qmgr.CallerIGQAgent, WaitsFor: a.waitsFor}
 		if a.conn, err = a.manager.Connect(ctx, auth.System(a.user), options); err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 	}
 	o := qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
 		ApplDesc: applDesc, Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
-		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true,
+		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Caller: qmgr.CallerMQIClient,
 		JMS: strings.HasPrefix(r.Peer.Product, jmsProduct), Java: r.Peer.IsJava()}
 	if b.Local {
 		o.ApplDesc, o.PID, o.Channel, o.ConnName = "", b.PID, "", ""

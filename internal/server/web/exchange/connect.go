@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/http"
@@ -16,7 +17,7 @@ const ApplREST = "qmgrd REST"
 // Connect makes an MQI connection for the user of a request: the one that the system names, or the one that credentials prove.
 // On the local socket, CHCKLOCL says whether there must be some.
 func Connect(m *qmgr.Manager, r *http.Request, o qmgr.ConnectOptions) (*qmgr.Conn, error) {
-	o.PID, o.Brief = PIDOf(r), true
+	o.PID, o.Caller = PIDOf(r), cmp.Or(o.Caller, qmgr.CallerRequest)
 	if MechanismOf(r) != "" {
 		o.ConnName, _, _ = net.SplitHostPort(r.RemoteAddr)
 		return m.Connect(r.Context(), IdentityOf(r), o)

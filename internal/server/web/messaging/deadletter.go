@@ -55,7 +55,8 @@ func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	c, err := s.opt.Manager.Connect(r.Context(), exchange.IdentityOf(r), qmgr.ConnectOptions{ApplName: applName(q), Brief: true})
+	c, err := s.opt.Manager.Connect(r.Context(), exchange.IdentityOf(r),
+		qmgr.ConnectOptions{ApplName: applName(q), Caller: qmgr.CallerRequest})
 	if err != nil {
 		return err
 	}
