@@ -78,7 +78,7 @@ func (s *guideShell) add(host, commands string) {
 	}
 }
 
-// blockMark precedes and follows the output of each block.
+// blockMark is printed before and after the output of each block.
 const blockMark = "\n--- "
 
 func (s *guideShell) addBlock(b guide.Block) {

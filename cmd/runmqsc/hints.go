@@ -22,7 +22,7 @@ const (
 	wildcardHint = "In a topic string, # matches any number of levels, and + one."
 )
 
-// hintName follows a failed command. If its object exists under another spelling, it says how to write that.
+// hintName says how to write the name in a failed command, if its object exists under another spelling.
 func (s *session) hintName(command string) {
 	m := namedObject.FindStringSubmatch(command)
 	if m == nil {
@@ -43,7 +43,7 @@ func (s *session) hintName(command string) {
 	}
 }
 
-// hintListener follows a DISPLAY LSSTATUS at a terminal that has found nothing. It names the port of qmgrd start --listen.
+// hintListener names the port of qmgrd start --listen. Call it after a DISPLAY LSSTATUS at a terminal has found nothing.
 func (s *session) hintListener(ctx context.Context, command string) {
 	d, isLocal := s.door.(*door)
 	if !isLocal || d.target != "" || s.screen() == nil || !isDisplay(command) || !strings.Contains(strings.ToUpper(command), "LSSTATUS") {

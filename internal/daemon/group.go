@@ -33,7 +33,7 @@ func (d *daemon) addGroup(f *features) error {
 	return err
 }
 
-// finishGroupStart follows the start-up scripts.
+// finishGroupStart logs why the group could not be joined, and starts the deferred commands. Call it after the start-up scripts.
 func (up *startup) finishGroupStart() {
 	if err := up.qm.GroupProblem(); err != nil && up.qm.Group() == nil {
 		up.log.Error().Str(obs.FieldAMQ, "AMQ8597E").Msg(err.Error())

@@ -10,8 +10,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/history"
 )
 
-// openHistory precedes openStore, so that the history has what a stop discards. Its period begins in startManager, because until
-// then another instance may be active. It ends when the role leaves the directory.
+// openHistory opens the history of messages. Call it before openStore, so that the history has what a stop discards. Its period begins in
+// startManager, because until then another instance may be active. It ends when the role leaves the directory.
 func (d *daemon) openHistory(context.Context) error {
 	o := history.Options{Settings: d.cfg.History, Dir: filepath.Join(d.dir, history.Folder), FS: vfs.OS(), Clock: d.clk,
 		Memory: membudget.Limit(), MemoryShort: membudget.Short, SpaceForPuts: d.spaceForPuts,

@@ -61,8 +61,8 @@ func (m *multiInstance) fence() {
 	})
 }
 
-// fenceUnlessActive precedes a change of the directory by name. It blocks while the file server does, until the lease ends the
-// process. m may be nil.
+// fenceUnlessActive fences this instance if it cannot confirm that it is still active. Call it before changing the directory by name. It
+// blocks while the file server does, until the lease ends the process. m may be nil.
 func (m *multiInstance) fenceUnlessActive() {
 	if m != nil && m.active != nil && m.active.Confirm() != nil {
 		m.fence()

@@ -88,7 +88,8 @@ func (r *replication) announceStop(ctx context.Context) error {
 	return nil
 }
 
-// awaitDispensable precedes Leave. A preemptive stop or the end of a container's grace period ends the wait.
+// awaitDispensable waits until the other instances can do without this one. Call it before Leave. A preemptive stop or the end of a
+// container's grace period ends the wait.
 func (r *replication) awaitDispensable() error {
 	instance := r.instance.Load()
 	if instance == nil {

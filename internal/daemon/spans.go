@@ -25,7 +25,8 @@ var spanClasses = []objdef.Class{qmgr.ClassQmgr, qmgr.ClassQueue}
 
 func asksForSpans(def *objdef.Def) bool { return def != nil && def.Get("OTELTRAC") == "ON" }
 
-// openSpans precedes openStore, so that the spans of a quiesced stop are sent. Bad settings do not stop the start.
+// openSpans creates the exporter of spans. Call it before openStore, so that the spans of a quiesced stop are sent. Bad settings do not
+// stop the start.
 func (d *daemon) openSpans(context.Context) error {
 	x, err := spans.New(spans.Options{QMgr: d.opt.Name, Version: Version, Endpoint: d.cfg.Collector, LoopbackOnly: d.loopbackOnly(),
 		Forbidden: d.isolation(), Clock: d.clk, Log: d.log})

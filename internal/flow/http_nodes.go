@@ -147,7 +147,7 @@ func (w *worker) holdReply(n *node, id mqi.ID, a assembly) error {
 	return nil
 }
 
-// sendReplies follows the end of a unit of work. After a backout, no client is told of a success.
+// sendReplies sends the HTTP replies of a unit of work that has ended. After a backout, no client is told of a success.
 func (w *worker) sendReplies(committed bool) {
 	calls := &w.flow.engine.calls
 	for _, r := range w.replies {

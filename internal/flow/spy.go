@@ -80,7 +80,7 @@ func (w *worker) awaitSpy() {
 	}
 }
 
-// resume follows a wait, after which other threads may be ready too.
+// resume waits until the Watcher, if any, lets this thread run. Call it after a wait, when other threads may be ready too.
 func (w *worker) resume() {
 	if w.spy != nil {
 		w.spy.Resume()

@@ -6,7 +6,7 @@ type ForwardKind uint8
 const (
 	// Required is treated like the copy of a durable subscription: PMSGDLV, NPMSGDLV and USEDLQ decide.
 	Required ForwardKind = iota
-	// Spare follows a route that may have ended. If it is nonpersistent, its failure does not fail the publication.
+	// Spare is a copy on a route that may have ended. If it is nonpersistent, its failure does not fail the publication.
 	Spare
 	// Offered is a copy that no subscription has asked for. Its failure is only counted.
 	Offered

@@ -14,7 +14,7 @@ type Component interface {
 	Stop(ctx context.Context, mode store.StopMode)
 }
 
-// ObjectHook follows the definitions of one class.
+// ObjectHook tells a component about changes to the definitions of one class.
 type ObjectHook struct {
 	Class Class
 	// Changed is called once a change is durable and in effect. old is nil for a new object, and next for a deleted one.

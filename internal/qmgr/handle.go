@@ -40,7 +40,7 @@ type handle struct {
 	list    *distList // distribution list; then queue is nil
 	warning error     // with which the open was completed
 
-	lastGet atomic.Pointer[Wanted] // nil before the first get; see noteGet
+	lastGet atomic.Pointer[Wanted] // nil before the first get; see rememberGet
 
 	changed  atomic.Bool // 2041 from now on
 	consumer atomic.Bool // MQCB has given it one

@@ -20,7 +20,8 @@ import (
 
 const maxInspected = 64 << 10 // the longest message that is read only to learn its identifiers
 
-// mayKeep is the only test that an ordinary nonpersistent message passes.
+// mayKeep reports whether the history might record a message. By default it is false for an ordinary nonpersistent message, which then
+// costs no further test.
 func (t *tracer) mayKeep(md *mqi.MD) bool {
 	return md.Persistence == mqi.MQPER_PERSISTENT || t.choosesSome || md.Format == mqi.MQFMT_DEAD_LETTER_HEADER
 }
@@ -97,7 +98,7 @@ func (u *uow) notePut(p *putRef, md *mqi.MD, body []byte, now time.Time) {
 // noteOperatorsPut gives a note to a put that would otherwise have none.
 func (p *putting) noteOperatorsPut() {
 	u := p.unit
-	for i := int(u.notedPuts); i < len(u.puts); i++ {
+	for i := int(u.summedPuts); i < len(u.puts); i++ {
 		if put := &u.puts[i]; put.noted == nil && put.q == p.to.queue {
 			u.notePut(put, &p.head.MD, p.body, p.c.m.opt.Clock.Now())
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// CommitObserver follows the committed content of a local queue. Its functions run after a unit of work is durable and
-// before any message of that unit is visible. They run concurrently with no queue lock held, and must not block or make
-// MQI calls. Expiry is not reported.
+// CommitObserver is told of changes to the committed content of a local queue. Its functions run after a unit of work is durable and before
+// any message of that unit is visible. They run concurrently with no queue lock held, and must not block or make MQI calls. Expiry is not
+// reported.
 type CommitObserver struct {
 	Added   func(md *mqi.MD, body []byte)
 	Removed func(md *mqi.MD)

@@ -113,7 +113,7 @@ func (p *putting) send() error {
 		if p.c.byOperator {
 			p.noteOperatorsPut()
 		}
-		p.h.traceSource(p.c).describePuts(u.puts[u.notedPuts:])
+		p.h.traceSource(p.c).describePuts(u.puts[u.summedPuts:])
 	}
 	if err := p.commit(); err != nil {
 		return p.commitFailed(err)

@@ -21,7 +21,7 @@ type skippedMessage struct {
 	seq  store.Seq
 }
 
-// serveWhenRepaired follows a read that has failed with cause.
+// serveWhenRepaired polls for the repair of damaged messages, so that gets can have them again. Call it after a read has failed with cause.
 func (q *Queue) serveWhenRepaired(cause error, parts ...skippedMessage) {
 	repairer, ok := q.m.opt.Store.(store.Repairer)
 	if !ok || !store.IsDamage(cause) || q.m.ctx.Err() != nil {

@@ -17,7 +17,7 @@ import (
 // behindPrefix and a SUBID are a marker's key in store.TableMeta.
 const behindPrefix = "sub-behind/"
 
-// inUnitSuffix follows that key in a second marker; see markBehindInUnit.
+// inUnitSuffix is appended to that key for a second marker; see addMarkerToUnit.
 const inUnitSuffix = "/all"
 
 // behindMarker is what has been submitted for a subscription.
@@ -43,7 +43,8 @@ func (subs *Subscriptions) readMarkers() (map[string]uint64, error) {
 	return stored, err
 }
 
-// restoreBehind follows the load of the subscriptions, the prepared units of work and all retained publications.
+// restoreBehind puts the subscriptions with stored markers behind again, and deletes the markers of those that are gone. Load the
+// subscriptions, the prepared units of work and all retained publications first.
 func (subs *Subscriptions) restoreBehind(stored map[string]uint64) {
 	c := &subs.catchUp
 	var stale []StateEntry
@@ -60,7 +61,7 @@ func (subs *Subscriptions) restoreBehind(stored map[string]uint64) {
 		}
 		first := min(stored[key], subs.retain.Last()+1) // the numbers of nonpersistent publications can be used again
 		b := c.add(o.sub.Load(), missed.Restored(&c.budget, first))
-		b.markedInUnit.Store(inUnit)
+		b.hasUnitMarker.Store(inUnit)
 		c.markers[b.key] = behindMarker{first: first, durable: first == stored[b.key]}
 		subs.trackPrepared(b, first)
 	}
@@ -87,8 +88,9 @@ func (subs *Subscriptions) trackPrepared(b *behindSub, first uint64) {
 	}
 }
 
-// markBehind precedes the commit after which a subscription lacks the retained publication with a number. It does not wait for the disk.
-func (subs *Subscriptions) markBehind(b *behindSub, number uint64) {
+// saveMarker submits a durable subscription's marker, unless it already covers the retained publication with that number. Call it before
+// the commit after which the subscription lacks that publication. It does not wait for the disk.
+func (subs *Subscriptions) saveMarker(b *behindSub, number uint64) {
 	if b.key == "" {
 		return
 	}
@@ -101,11 +103,11 @@ func (subs *Subscriptions) markBehind(b *behindSub, number uint64) {
 	}
 }
 
-// markBehindInUnit is markBehind for a unit of work that is being written, when nothing else may wait for room in the store.
+// addMarkerToUnit is saveMarker for a unit of work that is being written, when nothing else may wait for room in the store.
 // It cannot take the turn that orders the writes of a marker, so it writes a second one, which covers all numbers.
-func (b *behindSub) markBehindInUnit(u *uow) {
+func (b *behindSub) addMarkerToUnit(u *uow) {
 	if b.key != "" {
-		b.markedInUnit.Store(true)
+		b.hasUnitMarker.Store(true)
 		markerEntry(b.key+inUnitSuffix, 1).addTo(&u.tx)
 	}
 }
@@ -139,7 +141,7 @@ func (subs *Subscriptions) submitMarkers(list, done []*behindSub) (_ store.Ticke
 	c.saving.Lock()
 	defer c.saving.Unlock()
 	for _, b := range done {
-		if b.markedInUnit.Load() {
+		if b.hasUnitMarker.Load() {
 			entries = append(entries, StateEntry{Table: store.TableMeta, Key: []byte(b.key + inUnitSuffix)})
 		}
 		_, missedAny := b.First()

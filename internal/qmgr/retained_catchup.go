@@ -46,7 +46,7 @@ type behindSub struct {
 	sub *pubsub.Sub
 	key string // of its marker in the store; empty unless the subscription is durable
 
-	markedInUnit atomic.Bool
+	hasUnitMarker atomic.Bool
 
 	// Only runCatchUp uses these.
 	tracked    store.Seq // the queue's messages from this one on were put since the subscription has been behind; 0 until it is known
@@ -95,7 +95,7 @@ func (c *catchUp) all() []*behindSub {
 	})
 }
 
-// remove follows the closing of b's topics.
+// remove forgets a subscription that has caught up or ended. Close b's topics first, so that no publisher adds to them.
 func (c *catchUp) remove(b *behindSub) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 // do not, because they are made during missed.Topics.Send.
 func (c *copier) tracksCopies() bool { return c.dry == nil && c.on != currentCopy && !c.u.streamed }
 
-// trackIfBehind precedes the put of a copy. It returns nil unless the subscription is behind.
+// trackIfBehind begins to track a copy if its subscription is behind, and otherwise returns nil. Call it before the put of the copy.
 func (c *copier) trackIfBehind(s *pubsub.Sub, topic string) *missed.Copy {
 	b := s.Owner.(*subState).behind.Load()
 	if b == nil || !c.tracksCopies() {
@@ -47,8 +47,9 @@ func (subs *Subscriptions) fallBehind(s *pubsub.Sub, topic string) *missed.Copy 
 	}
 }
 
-// noteFate follows the put of a copy. tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
-func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
+// trackFate puts a subscription behind if it has lost the copy of a retained value that may fit later. Call it after the put of a copy.
+// tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
+func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
 	if result == copyQueued || result == copyHandedOff {
 		if p.clears && !p.clearKept && c.m.subs.catchUp.deadLettered.Load() && getsRetained(s) && c.tracksCopies() {
 			c.keepClear(p)
@@ -60,7 +61,7 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 	setsValue := p.retained || p.clears || p.opts&mqi.MQPMO_RETAIN != 0
 	concerned := setsValue && getsRetained(s) && c.tracksCopies()
 	if concerned && result == copyDeadLettered {
-		c.noteDeadLetteredValue()
+		c.keepLaterClears()
 	}
 	if !lost || !mayFitLater || !concerned {
 		if tracked != nil {
@@ -82,15 +83,15 @@ func (c *copier) noteFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, r
 	switch b := s.Owner.(*subState).behind.Load(); {
 	case b == nil, !p.persistent() && !p.clears: // the subscription has ended, or a crash would take the value too
 	case c.writing:
-		b.markBehindInUnit(c.u)
+		b.addMarkerToUnit(c.u)
 	default:
-		c.m.subs.markBehind(b, number)
+		c.m.subs.saveMarker(b, number)
 	}
 }
 
-// trackRetriedCopy precedes an application's put on a local queue. If the message is a subscriber's copy that this queue manager has made
-// for that queue, it may have been replaced or cleared by now.
-// The caller must add the results to its unit of work, or withdraw them.
+// trackRetriedCopy puts a subscription behind if a message is a copy that this queue manager once made for it, because that value may have
+// been replaced or cleared by now. Call it before an application's put on a local queue. The caller must add the results to its unit of
+// work, or withdraw them.
 func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body []byte) []*missed.Copy {
 	md := &head.MD
 	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 && subs.catchUp.clears.Empty() ||
@@ -117,7 +118,7 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 			tracked.Retried(number, missed.StampOf(*md, body))
 			copies = append(copies, tracked)
 			if b := s.Owner.(*subState).behind.Load(); b != nil {
-				subs.markBehind(b, number)
+				subs.saveMarker(b, number)
 			}
 		}
 	}

@@ -53,7 +53,7 @@ func decodeClear(value []byte) (last missed.Clear, valid bool) {
 	return last, err == nil
 }
 
-// loadClears precedes restoreBehind.
+// loadClears reads the stored clears, and whether a value has ever been dead-lettered. Call it before restoreBehind.
 func (subs *Subscriptions) loadClears() error {
 	c := &subs.catchUp
 	var stored []missed.Clear
@@ -86,9 +86,9 @@ func (subs *Subscriptions) loadClears() error {
 	return err
 }
 
-// noteLoaded sees each message at a start, before loadClears. Data of 0.9.0 can hold a dead-lettered value without deadLetteredKey.
-// A start decodes no texts, so the format is sought in the encoded header. A false match only keeps clears.
-func (subs *Subscriptions) noteLoaded(md *mqi.MD, head []byte) {
+// detectDeadLetteredValue looks for a dead-lettered value, which data of 0.9.0 can hold without deadLetteredKey. It sees each message at a
+// start, before loadClears. A start decodes no texts, so the format is sought in the encoded header. A false match only keeps clears.
+func (subs *Subscriptions) detectDeadLetteredValue(md *mqi.MD, head []byte) {
 	if md.PutApplType == mqi.MQAT_QMGR_PUBLISH && bytes.Contains(head, []byte(mqi.MQFMT_DEAD_LETTER_HEADER)) {
 		subs.catchUp.deadLettered.Store(true)
 	}
@@ -111,8 +111,9 @@ func (subs *Subscriptions) deleteForgottenClears(stored []missed.Clear) {
 	}
 }
 
-// renumberClears follows the lowering of the markers, because the numbers of nonpersistent publications are used again after a start.
-// A clear below all stored markers gets 0, so that no later marker covers it. It is removed if no dead letter can need it either.
+// renumberClears lowers the numbers of the clears, because those of nonpersistent publications are used again after a start. A clear below
+// all stored markers gets 0, so that no later marker covers it. It is removed if no dead letter can need it either. Lower the markers
+// first.
 func (subs *Subscriptions) renumberClears(markers map[string]uint64) {
 	c, next := &subs.catchUp, subs.retain.Last()+1
 	lowest := ^uint64(0)
@@ -150,14 +151,14 @@ func (subs *Subscriptions) saveClears() {
 	}
 }
 
-// noteDeadLetteredValue makes the queue manager keep all later clears. A dead letter can be put aside anywhere, so that never ends.
-func (c *copier) noteDeadLetteredValue() {
+// keepLaterClears makes the queue manager keep all later clears. A dead letter can be put aside anywhere, so that never ends.
+func (c *copier) keepLaterClears() {
 	state := &c.m.subs.catchUp
 	if state.deadLettered.Load() {
 		return
 	}
 	entry := deadLetteredEntry()
-	if c.writing { // see markBehindInUnit
+	if c.writing { // see addMarkerToUnit
 		entry.addTo(&c.u.tx)
 	} else {
 		c.m.SubmitState(entry)
@@ -182,7 +183,8 @@ func (c *copier) keepClear(p *publication) []byte {
 	return last.Head
 }
 
-// renewClear precedes the retry of a copy on a topic without a value. If a clear has to follow the copy, it returns a number for it.
+// renewClear gives a topic's clear a new number and returns it, if the clear has to be sent again after a retried copy. Call it before the
+// retry of a copy on a topic without a value.
 func (subs *Subscriptions) renewClear(topic string, retried missed.Stamp) (number uint64, follows bool) {
 	last, found := subs.catchUp.clears.Of(topic)
 	if !found || retried.Put > missed.StampOf(subs.emptyPublication(topic, last.Head).head.MD, nil).Put {
@@ -194,7 +196,8 @@ func (subs *Subscriptions) renewClear(topic string, retried missed.Stamp) (numbe
 	return last.Number, true
 }
 
-// forgetReplacedClears precedes CLEAR TOPICSTR. A clear that a value has replaced must not count again when the command removes that.
+// forgetReplacedClears drops the clears that a value has replaced. Call it before CLEAR TOPICSTR, so that they do not count again when the
+// command removes that value.
 func (subs *Subscriptions) forgetReplacedClears(f *pubsub.Filter) {
 	clears := &subs.catchUp.clears
 	for _, topic := range subs.clearedTopics(f, 0) {

@@ -21,8 +21,9 @@ type Repetitions struct {
 	byTopic map[string]map[*pubsub.Sub]bool
 }
 
-// note follows the delivery of a received publication. r may be nil.
-func (r *Repetitions) note(p *publication, recipients []*pubsub.Sub) {
+// track updates which recipients have a replaced publication as their last copy. Call it after the delivery of a received publication. r
+// may be nil.
+func (r *Repetitions) track(p *publication, recipients []*pubsub.Sub) {
 	if r == nil || p.opts&mqi.MQPMO_RETAIN == 0 {
 		return
 	}
@@ -56,7 +57,7 @@ func (c *Conn) RepeatRetained(a Attempt) (Reception, error) {
 		return result, err
 	}
 	defer c.verb.Unlock()
-	defer c.noteWork()
+	defer c.updateSummary()
 	*a.Repetitions = Repetitions{}
 	try := attempt{blockages: a.Blockages, exhausted: a.Exhausted}
 	copies := c.copier(c.begun(), lateCopy, nil)

@@ -60,8 +60,8 @@ func closeStore(m *Manager, mode store.StopMode) error {
 	return errors.Join(err, lost)
 }
 
-// restoreRetained follows each step of loading that can fail, so that a start that fails leaves the publications saved.
-// It must not prevent a start.
+// restoreRetained takes back the nonpersistent retained publications that the last stop has saved. Call it after every step of loading that
+// can fail, so that a start that fails leaves them saved. It must not prevent a start.
 func (subs *Subscriptions) restoreRetained() {
 	m, wasHigh := subs.m, false
 	err := subs.retain.Restore(m.opt.Store, m.opt.Clock.Now(), func(c *retain.Change) error {

@@ -14,8 +14,8 @@ import (
 // remoteQMgrOffset is the place of RemoteQMgrName in an MQXQH.
 const remoteQMgrOffset = 8 + mqi.MQ_Q_NAME_LENGTH
 
-// noteChannelPath is called for each put to a private queue.
-func (p *putRef) noteChannelPath(md *mqi.MD, body []byte) {
+// rememberChannelPath is called for each put to a private queue.
+func (p *putRef) rememberChannelPath(md *mqi.MD, body []byte) {
 	group := p.q.m.opt.Sharing
 	if group == nil || md.Format != mqi.MQFMT_XMIT_Q_HEADER || len(body) < mqi.MQXQH_CURRENT_LENGTH {
 		return

@@ -49,8 +49,8 @@ func (s *xaState) endWatch(b *branch) {
 	b.watch = branchWatch{}
 }
 
-// markLate notes that a branch, which may be nil, is completed in the background.
-func (s *xaState) markLate(b *branch) {
+// setLate notes that a branch, which may be nil, is completed in the background.
+func (s *xaState) setLate(b *branch) {
 	if b != nil {
 		s.locked(func() { b.watch.late = true })
 	}

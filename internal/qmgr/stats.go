@@ -32,7 +32,7 @@ func (q *Queue) countRemoved(kind statistics.Kind, n int) {
 
 // putDone counts MQPUT and MQPUT1, and raises the event that a failure causes.
 func (c *Conn) putDone(op string, h *handle, md *mqi.MD, size int, err error) {
-	c.noteWork()
+	c.updateSummary()
 	c.traceRefusedMessage(op, h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_PUT_INHIBITED {
@@ -48,14 +48,14 @@ func (c *Conn) putDone(op string, h *handle, md *mqi.MD, size int, err error) {
 
 // getDone counts MQGET, and raises the event that a failure causes.
 func (c *Conn) getDone(h *handle, md *mqi.MD, gmo *mqi.GMO, size int, err error) {
-	h.noteGet(md, gmo, err)
+	h.rememberGet(md, gmo, err)
 	if err == ErrHeld { // the get continues when the application asks for the message
 		return
 	}
 	if gmo.Options&mqi.GetProbe != 0 {
 		return
 	}
-	c.noteWork()
+	c.updateSummary()
 	c.traceRefusedMessage("MQGET", h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_GET_INHIBITED {

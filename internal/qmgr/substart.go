@@ -60,7 +60,7 @@ func (st *subStart) entered(upTo uint64) {
 	}
 }
 
-// admitsCopies precedes every copy. It waits at the gate.
+// admitsCopies waits at the gate, and reports whether the subscription may get copies. Call it before every copy.
 func (st *subStart) admitsCopies() bool {
 	if st == nil || st.gate == nil || st.passed.Load() {
 		return true
@@ -70,7 +70,7 @@ func (st *subStart) admitsCopies() bool {
 	return open
 }
 
-// putEarly precedes a live copy that c makes.
+// putEarly puts the topic's retained copy on behalf of MQSUB, unless that has been done. Call it before c makes a live copy.
 func (st *subStart) putEarly(c *copier, s *pubsub.Sub, topic string) {
 	if c.u.streamed { // the streaming copy of an early copy would cause another one
 		return

@@ -227,7 +227,7 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 			old = append(old, s)
 		}
 	}
-	before.noteBehind()
+	before.findBehind()
 	var refused int
 	var overtaken bool
 	upTo, err := subs.retain.Subscribe(func(newest uint64) (_ uint64, err error) {

@@ -34,7 +34,7 @@ type predecessor struct {
 	localOnly bool
 	born      uint64
 
-	state       *subState // nil after noteBehind
+	state       *subState // nil after findBehind
 	firstMissed uint64    // 0 unless it was behind
 }
 
@@ -68,8 +68,8 @@ func (subs *Subscriptions) predecessorsOf(leaving []*Replacement) *predecessors 
 	return before
 }
 
-// noteBehind records which predecessors may lack a retained value. It needs the pause, so that none falls behind afterwards.
-func (before *predecessors) noteBehind() {
+// findBehind records which predecessors may lack a retained value. It needs the pause, so that none falls behind afterwards.
+func (before *predecessors) findBehind() {
 	for _, old := range before.unchecked {
 		if b := old.state.behind.Load(); b != nil {
 			first, _ := b.First()
@@ -96,7 +96,7 @@ func (before *predecessors) passOnMissed(s *pubsub.Sub) {
 		}
 	}
 	if first != math.MaxUint64 && getsRetained(s) {
-		subs.markBehind(subs.catchUp.add(s, missed.Restored(&subs.catchUp.budget, first)), first)
+		subs.saveMarker(subs.catchUp.add(s, missed.Restored(&subs.catchUp.budget, first)), first)
 	}
 }
 

@@ -36,22 +36,22 @@ func newSummarizedUnit(born time.Time, num uint64) *uow {
 	return &both.unit
 }
 
-// noteWork brings the summary and the trace up to date at the end of a call.
-func (c *Conn) noteWork() {
+// updateSummary brings the summary and the trace up to date at the end of a call.
+func (c *Conn) updateSummary() {
 	u := c.work
 	if u == nil || u.summary == nil {
 		return
 	}
 	s, persistent := u.summary, u.tx.Persistent()
-	for ; int(u.notedPuts) < len(u.puts); u.notedPuts++ {
-		put := &u.puts[u.notedPuts]
+	for ; int(u.summedPuts) < len(u.puts); u.summedPuts++ {
+		put := &u.puts[u.summedPuts]
 		s.addQueue(put.q)
 		c.traceInWork(put.traced)
 		c.noteInWork(put.noted)
 		persistent = persistent || put.shared()
 	}
-	for ; int(u.notedGets) < len(u.gets); u.notedGets++ {
-		get := &u.gets[u.notedGets]
+	for ; int(u.summedGets) < len(u.gets); u.summedGets++ {
+		get := &u.gets[u.summedGets]
 		s.addQueue(get.q)
 		c.traceInWork(get.traced)
 		c.noteInWork(get.noted)
@@ -60,8 +60,8 @@ func (c *Conn) noteWork() {
 	for i := len(u.notes) - 1; i >= 0 && !u.notes[i].InUnit; i-- {
 		c.noteInWork(u.notes[i])
 	}
-	s.puts.Store(u.notedPuts)
-	s.gets.Store(u.notedGets)
+	s.puts.Store(u.summedPuts)
+	s.gets.Store(u.summedGets)
 	if persistent && s.persistent.Load() == 0 {
 		s.persistent.Store(c.m.opt.Clock.Now().UnixNano())
 	}

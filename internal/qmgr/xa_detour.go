@@ -16,8 +16,8 @@ type detour struct {
 	from origin
 }
 
-// noteDetour is called after a put by way of hop.
-func (u *uow) noteDetour(hop *Hop, from origin) {
+// rememberDetour is called after a put by way of hop.
+func (u *uow) rememberDetour(hop *Hop, from origin) {
 	if hop.OnePhase != nil && u.dry == nil {
 		p := u.puts[len(u.puts)-1]
 		u.detours = append(u.detours, detour{queued{p.q, p.slot, p.q.seqAt(p.slot)}, hop.OnePhase, from})

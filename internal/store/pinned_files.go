@@ -105,7 +105,7 @@ func (s *state) addSparesLocked() {
 	}
 }
 
-// closePinned follows the deletion of a file, whose space returns only when it is closed.
+// closePinned closes a pinned file if it is open. Call it after deleting the file, whose space returns only when it is closed.
 func (s *state) closePinned(id fileID) {
 	open := &s.openPinned
 	open.mu.Lock()

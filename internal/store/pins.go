@@ -92,7 +92,7 @@ func (f *pinnedFile) hasShortBodies(limit uint32) bool {
 	return f.stored < int64(f.bodies.count)*int64(limit)
 }
 
-// pins follows the committed references.
+// pins keeps account of the committed references to pinned files.
 type pins struct {
 	mu     invariants.Ranked[invariants.Leaf]
 	files  map[fileID]*pinnedFile

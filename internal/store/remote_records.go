@@ -206,7 +206,8 @@ func (r *ReplicaLog) ExportRecords(send func(*Records) error) error {
 	})
 }
 
-// checked follows each read, because a checkpoint may have overlapped it.
+// checked returns the error of a read, or another if the result is no longer valid. Call it after each read, because a checkpoint may have
+// overlapped it.
 func (e *Records) checked(err error) error {
 	if e.log.interrupted() {
 		return errInterrupted

@@ -10,7 +10,7 @@ import (
 // Each value in a frame has a checksum of its own. If the frame's checksum is right for the value that should be there, the rest of the
 // frame is intact. With Options.AcceptLoss the replay then goes on, and only the messages with that value are discarded.
 
-// logSalvage follows a replay.
+// logSalvage is the state of a salvage during the replay of the log.
 type logSalvage struct {
 	used bool
 	// unproven has the damaged body frames of the current unit of work. An intent must still supply the checksum of their value.

@@ -131,7 +131,7 @@ func (t *stateTx) putHead(bucket, key []byte, h sealedHead) error {
 	return t.putRecord(bucket, key, h.rec)
 }
 
-// releaseBase precedes the deletion or replacement of a header record.
+// releaseBase drops a header record's reference to its shared base, if it has one. Call it before deleting or replacing the record.
 func (t *stateTx) releaseBase(bucket, key []byte) {
 	if shared, _ := t.bucket([]byte(bucketShared), false); shared == nil && t.bases == nil {
 		return

@@ -160,7 +160,7 @@ func (c converter) resolve(relative string) (file string, exists bool) {
 	return file, err == nil
 }
 
-// anchorOf follows GitHub's rule, so that the same links work there.
+// anchorOf returns the anchor of a heading by GitHub's rule, so that the same links work there.
 func anchorOf(heading string) string {
 	return strings.Map(func(r rune) rune {
 		switch {

@@ -73,7 +73,7 @@ func (s *session) namesakes(names []string) ([]*ldap.Entry, error) {
 	return append(groups, more...), err
 }
 
-// groupsOf follows memberships level by level.
+// groupsOf returns the groups of a user. It searches nested memberships level by level.
 func (s *session) groupsOf(found *ldap.Entry, user string) (groups []*ldap.Entry, err error) {
 	seen := map[string]bool{}
 	level, shortNames := []*ldap.Entry{found}, []string{user}

@@ -48,7 +48,7 @@ func (s *keySource) read(ctx context.Context) ([]byte, error) {
 	return nil, fmt.Errorf("%w; through the proxy %s: %w", failures[0], proxy.Host, failures[1])
 }
 
-// get follows no redirect. proxy may be nil.
+// get fetches a URL, without following redirects. proxy may be nil.
 func (s *keySource) get(ctx context.Context, u, proxy *url.URL) ([]byte, error) {
 	config, err := s.opt.TLS()
 	if err != nil {

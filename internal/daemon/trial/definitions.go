@@ -29,7 +29,7 @@ var ErrTooLarge = errors.New("the definitions or scripts exceed 1/64 of the memo
 
 func sizeLimit() int64 { return membudget.Limit() / 64 }
 
-// RetryPause follows a copy that was too large or could not be stored.
+// RetryPause is the wait after a copy that was too large or could not be stored.
 const RetryPause = time.Minute
 
 // PauseAfter returns how long to wait before that many bytes are read again, so that a large configuration takes little CPU time.

@@ -114,7 +114,7 @@ func (s *Store) add(kind Kind, md *mqi.MD, r *record) {
 	}
 }
 
-// Removed follows the committed removal of a message from a storage queue.
+// Removed updates the store's state for a message that has left a storage queue. Call it after the removal has been committed.
 func (s *Store) Removed(kind Kind, md *mqi.MD) {
 	if md.Format != recordFormat || kind == UnknownQueue {
 		return

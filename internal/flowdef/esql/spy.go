@@ -9,7 +9,7 @@ import (
 
 // Spy watches a run. A queue manager has none.
 type Spy interface {
-	// Ran follows each statement that is not a mere block, even if it has failed.
+	// Ran is called after each statement that is not a mere block, even if it has failed.
 	Ran(at Line)
 	Missed(Miss)
 	// Prefix returns the name of a NAMESPACE constant for a URI, or "".

@@ -27,7 +27,8 @@ func (l *Link) EndTrial(ctx context.Context) error {
 	})
 }
 
-// GiveBack follows a failed start. If it returns true, it has called StopServing, and Finish will hand over.
+// GiveBack offers the role back to the other group after a failed start. If it returns true, it has called StopServing, and Finish will
+// hand over.
 func (l *Link) GiveBack(ctx context.Context, cause error) (accepted bool) {
 	if r := l.record.Load(); r == nil || !r.OnTrial || !l.cfg.Enabled {
 		return false

@@ -139,7 +139,7 @@ func (l *Link) Admitted() { l.serving.Store(true) }
 // NoteUnsaved says that the stop has lost NPMCLASS(HIGH) messages. It precedes Finish.
 func (l *Link) NoteUnsaved() { l.unsaved.Store(true) }
 
-// Finish follows the stop of the queue manager. It commits a handover if one is due, and gives a connected copy time to catch up.
+// Finish commits a handover if one is due, and gives a connected copy time to catch up. Call it after the queue manager has stopped.
 func (l *Link) Finish(ctx context.Context) (err error) {
 	select {
 	case <-l.serve:

@@ -27,7 +27,8 @@ func (l *Link) adoptEditedRole() {
 	}
 }
 
-// recordEditedRole precedes a command that changes the role. It runs in the leader's loop.
+// recordEditedRole adopts and records a role that was edited in the settings. Call it in the leader's loop, before a command that changes
+// the role.
 func (l *Link) recordEditedRole() error {
 	l.adoptEditedRole()
 	return l.reviewSettings()

@@ -10,7 +10,7 @@ import (
 // When one end has been restored or has taken over from an older copy, the ends no longer know each other's last batch. Their sequence
 // numbers then tell how far apart they are. Only a LUWID proves that a batch has arrived, because two sites can use the same numbers.
 
-// atOldSite follows a count of messages that a receiver lacks.
+// atOldSite is the advice that is added to a count of messages that a receiver lacks.
 const atOldSite = "If the receiver had a forced switch, rejoin exports what its old site still has, and sets the last batch apart"
 
 // lead returns by how many messages sequence number a is ahead of b. It is negative if a is behind.

@@ -32,7 +32,8 @@ type topicWatch struct {
 	known     *topicroute.Table          // at the last call of take
 }
 
-// startTopicWatch precedes the first maintenance run, which ends the watch of a queue manager outside clusters.
+// startTopicWatch begins the watch for late topic objects after a recent restore. Call it before the first maintenance run, which ends the
+// watch of a queue manager outside clusters.
 func (e *Engine) startTopicWatch() {
 	if until := e.recovery.RestoredAt.Add(maxTopicWatch); e.directory != nil && e.m.Clock().Now().Before(until) {
 		e.topicWatch = &topicWatch{until: until, published: map[string]incident.Period{}, known: e.clusters.table}

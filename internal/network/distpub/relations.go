@@ -50,7 +50,7 @@ func (e *Engine) PartnerRecreated(name string) {
 	e.pending.schedule()
 }
 
-// maintainRelations follows PSMODE and PARENT.
+// maintainRelations brings the relations of the hierarchy into line with PSMODE and PARENT.
 func (e *Engine) maintainRelations(ctx context.Context) error {
 	r := &e.relations
 	err := e.loadState(ctx)

@@ -104,7 +104,7 @@ func topicObjects(topics []directory.Topic) []pubsub.Topic {
 	return objects
 }
 
-// readTopics follows SUBSCOPE and PROXYSUB of the topic objects.
+// readTopics reads SUBSCOPE, PROXYSUB and WILDCARD of the topic objects, and acts on any change.
 func (e *Engine) readTopics() {
 	b := branches{e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "QMGR"), e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "ALL"),
 		e.m.Topics().TopicsWith(pubsub.PROXYSUB, "FORCE"), e.m.Topics().TopicsWith(pubsub.WILDCARD, "BLOCK")}

@@ -114,8 +114,8 @@ func (t *Topics) Begin(name string) *Copy {
 // Refused notes that the queue has not taken the copy. number is at most that of its retained publication.
 func (c *Copy) Refused(number uint64) { c.leavesDue, c.number = true, number }
 
-// Clears follows Refused if the copy tells the subscriber that the topic's value has been removed. No retained publication can take its
-// place, so Ready has its header.
+// Clears records that the copy tells the subscriber that the topic's value has been removed. No retained publication can take its place, so
+// Ready has its header. Call it after Refused.
 func (c *Copy) Clears(head []byte) { c.clear = head }
 
 // Retried notes that the copy is an earlier one that comes again. number is that of the topic's retained publication or clear.
@@ -127,7 +127,7 @@ func (c *Copy) Retried(number uint64, stamp Stamp) {
 // Withdraw makes a copy count for nothing, even if its unit of work commits.
 func (c *Copy) Withdraw() { c.Settle(false) }
 
-// Settle follows the end of the copy's unit of work. Only its first call has an effect.
+// Settle ends the tracking of a copy, with the outcome of its unit of work. Only its first call has an effect.
 func (c *Copy) Settle(committed bool) {
 	t := c.of
 	t.mu.Lock()

@@ -191,8 +191,8 @@ func decodeBatch(batch store.Rec) (saved []Change, err error) {
 	return saved, nil
 }
 
-// Restore follows Load, and takes back the publications that Save has stashed. spill may move the body of each to the disk.
-// The error says that some are lost. The others have been restored.
+// Restore takes back the publications that Save has stashed. Call it after Load. spill may move the body of each to the disk. The error
+// says that some are lost. The others have been restored.
 func (s *Store) Restore(from store.Store, now time.Time, spill func(*Change) error) error {
 	var lost error
 	var replaced store.Tx

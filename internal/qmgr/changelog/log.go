@@ -104,7 +104,8 @@ func (l *Log) Definition(by Actor, old, next *objdef.Def, discarded int) {
 	}
 }
 
-// Discarding precedes the first of several commits that discard messages of a queue, so that a failure between them leaves an entry.
+// Discarding records that a command begins to discard messages of a queue. Call it before the first of several commits, so that a failure
+// between them leaves an entry.
 func (l *Log) Discarding(by Actor, queue string) {
 	l.Record(by, Entry{Action: BeginDiscard, Type: "QLOCAL", Name: queue})
 }

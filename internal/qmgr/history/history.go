@@ -48,7 +48,7 @@ type Options struct {
 	MemoryShort func() bool
 	// SpaceForPuts returns the disk space that the store still offers to puts, if that is known. It may be nil.
 	SpaceForPuts func() (bytes uint64, known bool)
-	// Fence precedes each change of a file, and fails if another instance may have the directory. It must not block, and may be nil.
+	// Fence fails if another instance may have the directory. It is called before each change of a file, must not block, and may be nil.
 	Fence func() error
 	// Report is told when writes begin to fail.
 	Report func(error)

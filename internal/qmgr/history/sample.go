@@ -150,7 +150,7 @@ func (h *History) Recent() map[string]uint64 {
 	return recent
 }
 
-// highestMark follows a queue's name in the record of its highest depth. A reader that does not know the mark sees another queue.
+// highestMark is appended to a queue's name in the record of its highest depth. A reader that does not know it sees another queue.
 const highestMark = "\x00"
 
 // appendTo encodes as many of the busiest queues as fit in maxSampleSize. They must come first.

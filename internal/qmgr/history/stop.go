@@ -82,7 +82,8 @@ func (h *History) hasEntries() bool {
 	return false
 }
 
-// mayChange precedes each change of a file. The writer must call tenure.changed after the last of a series.
+// mayChange fails if the history may no longer change its files. Call it before each change, and call tenure.changed after the last of a
+// series.
 func (h *History) mayChange() error {
 	if h.opt.Fence != nil {
 		if err := h.opt.Fence(); err != nil {

@@ -194,7 +194,7 @@ func (t *keyTable) linkPending(x *Index, priority uint8) {
 	t.pending[priority] = slot
 }
 
-// addToKeys follows the addition of a message to its list.
+// addToKeys tells the key tables of a new message, and drops those that no longer fit in memory. Add the message to its list first.
 func (x *Index) addToKeys(slot uint32, priority uint8) {
 	x.dropTables(func(t *keyTable) bool {
 		if t.pending[priority] == 0 {
@@ -204,7 +204,7 @@ func (x *Index) addToKeys(slot uint32, priority uint8) {
 	})
 }
 
-// remove precedes the removal of a message from its list.
+// remove takes a message out of the table. Call it before the message is removed from its list.
 func (t *keyTable) remove(x *Index, slot uint32) {
 	e := x.slab.at(slot)
 	if t.linked(x, e) {

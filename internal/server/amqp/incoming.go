@@ -120,7 +120,7 @@ func (m *incoming) setProperties(f codec.Fields, now time.Time) error {
 	return f.Err
 }
 
-// setCorrelationString follows IBM's JMS client, for which "ID:" introduces an identifier in hexadecimal.
+// setCorrelationString sets the correlation identifier as IBM's JMS client does, for which "ID:" introduces one in hexadecimal.
 func (m *incoming) setCorrelationString(id string) {
 	digits, isID := strings.CutPrefix(id, "ID:")
 	if raw, err := hex.DecodeString(digits); isID && err == nil && len(raw) == len(m.md.CorrelID) {

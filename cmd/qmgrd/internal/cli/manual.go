@@ -11,7 +11,7 @@ import (
 // Manual returns the manual that is part of the program.
 var Manual = sync.OnceValue(func() *manual.Manual { return manual.New(docs.Files) })
 
-// hintRemedy follows an error that has a reason code.
+// hintRemedy tells a user at a terminal where the manual explains an error's reason code. Call it after printing the error.
 func (e *Env) hintRemedy(err error) {
 	rc := ReasonOf(err)
 	if rc == 0 || !IsTerminal(e.Stderr) {

@@ -109,7 +109,7 @@ func cells(name string, r *pubsub.BranchRow) []string {
 		number(r.Subscriptions()), number(r.Unused), string(r.KeptBy), textfile.Escape(addedBy(r))}
 }
 
-// commandLabel precedes a command, which is not wrapped so that it can be copied.
+// commandLabel is printed before a command, which is not wrapped so that it can be copied.
 const commandLabel = "Remedy: "
 
 // Text is the view for a terminal with so many columns. 0 means no limit. Control characters are escaped.

@@ -212,13 +212,13 @@ func (s State) Lead(end uint64, m Moment) State {
 	return s.Enter(s.nextEra(m))
 }
 
-// Serve precedes the first change that a leader makes to the data.
+// Serve returns the state without its Base. A leader calls it before its first change to the data.
 func (s State) Serve() State {
 	s.Base = Position{}
 	return s
 }
 
-// Admit precedes the first application. The group then keeps the role even if a later start fails.
+// Admit ends the trial, so that the group keeps the role even if a later start fails. Call it before the first application connects.
 func (s State) Admit() State {
 	s.OnTrial = false
 	return s

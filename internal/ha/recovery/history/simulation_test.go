@@ -104,7 +104,7 @@ func (w *world) restart(s *site) {
 	s.change(s.state.Lead(uint64(end), w.moment(s)))
 }
 
-// stamp precedes each message of a source.
+// stamp gives a source a new stamp. Call it before each of its messages.
 func (w *world) stamp(s *site, reported Position) (ok bool) {
 	next, id := s.state, w.rnd.Uint64()|1
 	if !next.IsSource() {

@@ -10,7 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
-// exclusiveMark follows the fence of a member that has a queue open for exclusive input.
+// exclusiveMark is appended to the fence of a member that has a queue open for exclusive input.
 const exclusiveMark = "!"
 
 // lockInputs returns a queue with its opening lock held.

@@ -68,7 +68,7 @@ func (m *mark) add(token mqi.Token) error {
 	return nil
 }
 
-// complete follows the last add.
+// complete sorts the spans and returns m. Call it after the last add.
 func (m *mark) complete() *mark {
 	slices.SortFunc(m.spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
 	return m

@@ -22,7 +22,7 @@ const (
 	applConsole = "qmgrd console"
 	// decodedBytes is how much of one message the console shows.
 	decodedBytes = 256 << 10
-	// skipCursor precedes a number of messages to skip. It pages past a message that has no token.
+	// skipCursor begins a cursor that has a number of messages to skip. It pages past a message that has no token.
 	skipCursor = "skip"
 )
 

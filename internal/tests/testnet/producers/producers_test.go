@@ -44,7 +44,7 @@ type consumer struct {
 
 const unlimited = 1 << 30
 
-// pace follows the nth message. It returns false once the consumer must end.
+// pace keeps the consumer to its rate after the nth message. It returns false once the consumer must end.
 func (c consumer) pace(ctx context.Context, began time.Time, n int) bool {
 	if n%batch != 0 {
 		return true
