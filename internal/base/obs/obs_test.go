@@ -101,26 +101,6 @@ func TestGroupStopIsNoError(t *testing.T) {
 	}
 }
 
-func TestRegistryShowsSamples(t *testing.T) {
-	r := NewRegistry(func(emit func(Sample)) {
-		emit(Sample{Name: "ibmmq_queue_depth", Help: "h", Labels: []string{"queue"}, Values: []string{"A"}, Value: 7})
-		emit(Sample{Name: "ibmmq_queue_depth", Help: "h", Labels: []string{"queue"}, Values: []string{"B"}, Value: 0})
-	})
-	fams, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range fams {
-		if f.GetName() == "ibmmq_queue_depth" {
-			if len(f.Metric) != 2 || f.Metric[0].GetGauge().GetValue() != 7 {
-				t.Errorf("family: %v", f)
-			}
-			return
-		}
-	}
-	t.Error("ibmmq_queue_depth is missing")
-}
-
 func TestLogLevelDoesNotLimitTheErrorLog(t *testing.T) {
 	dir := t.TempDir()
 	el, err := OpenErrorLog(dir, "QM1", "9.4.1.0", 0, fixed)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 
-	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -16,7 +15,7 @@ import (
 // With public, it serves only the metrics, and to anyone.
 func NewReplica(o Options, public bool) *Server {
 	s := New(o)
-	s.metrics = obs.NewRegistry(o.Metrics...)
+	s.metrics = newRegistry(o.Metrics...)
 	mux := http.NewServeMux()
 	handle := func(pattern string, h exchange.Handler) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

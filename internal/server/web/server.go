@@ -155,7 +155,7 @@ func New(o Options) *Server {
 	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
 		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate, CheckLoginIssuer: o.CheckLoginIssuer})
 	s.statusTurn, s.historyGate = make(chan struct{}, 1), newHistoryGate(membudget.Limit())
-	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
+	s.metrics = newRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	routes := s.guard(s.routes())
 	s.pieces = piecewise.NewServer(routes, o.Clock, exchange.LoggedIn)
 	s.http = &http.Server{

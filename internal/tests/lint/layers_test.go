@@ -58,7 +58,7 @@ var only = map[string]string{
 	"github.com/spf13/cobra":              "cmd/",
 	"github.com/gomarkdown/markdown":      "internal/admin/manual",
 	"github.com/chzyer/readline":          "cmd/",
-	"github.com/prometheus/client_golang": "internal/base/obs internal/server/web",
+	"github.com/prometheus/client_golang": "internal/server/web",
 	"go.opentelemetry.io":                 "internal/daemon/spans",
 	"go.etcd.io/raft":                     "internal/ha/replica",
 	"go.etcd.io/etcd":                     "internal/network/group/sharing internal/tests/testnet/memetcd",
