@@ -84,7 +84,7 @@ func TestCloseDuringGet(t *testing.T) {
 		_, err := q.Get(context.Background(), mq.GetOptions{Wait: time.Minute})
 		got <- err
 	}()
-	time.Sleep(50 * time.Millisecond)
+	s.awaitGet(t, "Q")
 	c.Close()
 	if left := ofLinks(); len(left) > 0 {
 		t.Errorf("after Close:\n%s", strings.Join(left, "\n\n"))

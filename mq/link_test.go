@@ -117,7 +117,7 @@ func TestIdleConnectionEnds(t *testing.T) {
 		_, err := q.Get(ctx, mq.GetOptions{Wait: mq.Forever})
 		waits <- err
 	}()
-	time.Sleep(50 * time.Millisecond)
+	s.awaitGet(t, "Q")
 	s.cut()
 	for _, c := range []*mq.Conn{idle, busy} {
 		select {

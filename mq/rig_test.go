@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -97,6 +99,18 @@ func serve(t *testing.T, set func(*fap.Instance), commands ...string) *server {
 	}
 	t.Cleanup(s.stop)
 	return s
+}
+
+// awaitGet returns when the queue manager shows that a get is waiting on an empty queue.
+func (s *server) awaitGet(t *testing.T, queue string) {
+	t.Helper()
+	q := s.qm.Lookup(qmgr.ClassQueue, queue).Queue
+	waits := func(c qmgr.Consumer) bool { return c.Unsatisfied }
+	for deadline := time.Now().Add(time.Minute); !slices.ContainsFunc(q.Consumers(), waits); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("no get waits on %s", queue)
+		}
+	}
 }
 
 // cut drops all connections.

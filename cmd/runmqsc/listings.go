@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
@@ -70,7 +71,7 @@ func (s *session) list(ctx context.Context, name, arg string) error {
 	}
 	lines := listingLines(name, keys, rows, arg == "", s.width())
 	if len(proxies) > 0 {
-		lines = append(lines, counted(len(proxies), "proxy subscription")+" hidden; DISPLAY SUB(*) SUBTYPE(PROXY) shows them")
+		lines = append(lines, textwrap.Counted(len(proxies), "proxy subscription")+" hidden; DISPLAY SUB(*) SUBTYPE(PROXY) shows them")
 	}
 	_, err := fmt.Fprintln(s.out, strings.Join(lines, "\n"))
 	return err
@@ -139,19 +140,12 @@ func listingLines(command string, keys []string, objects []map[string]any, hideS
 	var notes []string
 	footer := fmt.Sprintf("Rows: %d", len(rows))
 	if hidden := len(objects) - len(rows); hidden > 0 {
-		notes = append(notes, fmt.Sprintf(`%s hidden; \%s * shows them`, counted(hidden, "SYSTEM object"), command))
+		notes = append(notes, fmt.Sprintf(`%s hidden; \%s * shows them`, textwrap.Counted(hidden, "SYSTEM object"), command))
 	}
 	if omitted > 0 {
 		footer += fmt.Sprintf(", columns that do not fit: %d", omitted)
 	}
 	return slices.Concat(slices.Collect(lines), []string{footer}, notes)
-}
-
-func counted(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }
 
 // nothingFound are the reasons of a DISPLAY that matches nothing.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
@@ -457,7 +458,7 @@ func isWord(t attr.Type) bool { return t == attr.TEnum || t == attr.TIntOrEnum |
 func quoteWord(s string) string {
 	const most = 64
 	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "..."
+		s = textwrap.Clip(s, most) + "..."
 	}
 	return printable(s)
 }

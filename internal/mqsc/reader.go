@@ -7,9 +7,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // Reader reads a script line by line.
@@ -68,7 +68,7 @@ func (r *Reader) Next() (Line, error) {
 // echoed returns as much of a line as a report repeats.
 func echoed(line string) string {
 	if len(line) > maxEcho {
-		return strings.ToValidUTF8(line[:maxEcho], "") + " ..."
+		return textwrap.Clip(line, maxEcho) + " ..."
 	}
 	return line
 }

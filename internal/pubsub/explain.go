@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // Explain fills KeptBy and Removal of each topic in the page.
@@ -29,18 +31,18 @@ func (u *Usage) explain(now time.Time) {
 		add("publisher CONN(%s)", ShortConn(conn))
 	}
 	if more := u.Publishers - len(u.Connections); more > 0 {
-		add("%s", counted(more, "more publisher"))
+		add("%s", textwrap.Counted(more, "more publisher"))
 	}
 	for _, s := range u.Subscriptions {
 		add("%s", s.describe(u.Topic))
 	}
 	if more := u.Subscribers - len(u.Subscriptions); more > 0 {
-		add("%s", counted(more, "more subscription"))
+		add("%s", textwrap.Counted(more, "more subscription"))
 	}
 	if u.BelowAtLeast {
-		add("at least %s below", counted(u.Below, "topic"))
+		add("at least %s below", textwrap.Counted(u.Below, "topic"))
 	} else if u.Children > 0 {
-		add("%s below", counted(max(u.Below, u.Children), "topic"))
+		add("%s below", textwrap.Counted(max(u.Below, u.Children), "topic"))
 	}
 	if !u.RemoveAt.IsZero() {
 		u.Removal = fmt.Sprintf("removed in %v", until(u.RemoveAt))
@@ -78,13 +80,6 @@ func (s SubUsage) describe(topic string) string {
 		words = append(words, "(not open)")
 	}
 	return strings.Join(words, " ")
-}
-
-func counted(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }
 
 // proxyFor returns the queue manager in the name of a proxy subscription, SYSTEM.PROXY.qmgr.hash, or "" for another subscription.

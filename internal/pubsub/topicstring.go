@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqi/surrogates"
 )
 
@@ -41,7 +42,7 @@ func (e *Error) Error() string { return fmt.Sprintf("topic %q: %s (reason %d)", 
 // refuse makes an Error with at most 100 bytes of the topic in it.
 func refuse(rc int32, topic, why string) *Error {
 	if len(topic) > 100 {
-		topic = strings.ToValidUTF8(topic[:100], "") + "…"
+		topic = textwrap.Clip(topic, 100) + "…"
 	}
 	return &Error{RC: rc, Topic: topic, Why: why}
 }

@@ -8,9 +8,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
@@ -74,7 +74,7 @@ func read(dir, file string) (i Instance, err error) {
 func write(dir string, role io.Closer, i Instance) error {
 	text, err := json.Marshal(i)
 	for err == nil && len(text) > recordSize && i.NotReady != "" {
-		i.NotReady = strings.ToValidUTF8(i.NotReady[:len(i.NotReady)-1], "")
+		i.NotReady = textwrap.Clip(i.NotReady, len(i.NotReady)-1)
 		text, err = json.Marshal(i)
 	}
 	if err != nil {

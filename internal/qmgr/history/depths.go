@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // maxPoints is twice the minutes of two days. Of an older or longer period, Depths returns hours.
@@ -230,7 +232,7 @@ func (d *Depths) Summary(zone *time.Location) string {
 	}
 	omitted := ""
 	if d.Omitted > 0 {
-		omitted = fmt.Sprintf(" %s kept only busier queues.", counted(uint64(d.Omitted), "sample"))
+		omitted = fmt.Sprintf(" %s kept only busier queues.", textwrap.Counted(uint64(d.Omitted), "sample"))
 	}
 	if len(d.Points) == 0 {
 		return cmp.Or(d.Notice, "No depth is recorded for this period.") + omitted

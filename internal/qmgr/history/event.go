@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
@@ -86,7 +87,7 @@ func (e *Event) words(op Op) string {
 		b.WriteString("a reply, a report or the message in transit ")
 	}
 	if (op == Clear || op == Discard) && e.MsgID == "" {
-		b.WriteString(counted(e.Count, "message") + " ")
+		b.WriteString(textwrap.Counted(e.Count, "message") + " ")
 	}
 	b.WriteString(verbs[op][0])
 	add(verbs[op][1], e.Queue)
@@ -95,7 +96,7 @@ func (e *Event) words(op Op) string {
 	add(" for subscription ", e.Subscription)
 	add(" on topic ", e.Topic)
 	if op == Publish {
-		b.WriteString(" to " + counted(e.Count, "recipient"))
+		b.WriteString(" to " + textwrap.Counted(e.Count, "recipient"))
 	}
 	add(" by ", e.Application)
 	add(", user ", e.User)
@@ -104,7 +105,7 @@ func (e *Event) words(op Op) string {
 		b.WriteString(", reason " + strings.Trim(strconv.Quote(e.Reason), `"`))
 	}
 	if op == Put || op == Publish {
-		b.WriteString(", " + counted(e.Bytes, "byte"))
+		b.WriteString(", " + textwrap.Counted(e.Bytes, "byte"))
 	}
 	return b.String() + e.outcomeWords()
 }
@@ -115,13 +116,6 @@ func (e *Event) outcomeWords() string {
 		text += fmt.Sprintf(" after %v", e.Ended.Sub(e.Time).Round(time.Second))
 	}
 	return text
-}
-
-func counted(n uint64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }
 
 // NotFound is what an answer without events says before its coverage.

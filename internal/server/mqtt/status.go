@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -31,7 +32,7 @@ func (s *session) showInbox(name string) { s.shown.inbox.Store(&name) }
 
 // shownUser returns a copy of a client's user name that is safe to display.
 func shownUser(name string) string {
-	name = strings.ToValidUTF8(name[:min(len(name), maxShownUser)], "")
+	name = textwrap.Clip(name, maxShownUser)
 	return strings.Clone(strings.Join(strings.FieldsFunc(name, unicode.IsControl), " "))
 }
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // OutliveReaders keeps a queue manager running when its terminal or the reader of its log closes or stalls. The signals
@@ -128,9 +128,4 @@ func IsTerminal(w io.Writer) bool {
 }
 
 // Counted says a number of things in words.
-func Counted(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+func Counted(n int, what string) string { return textwrap.Counted(n, what) }

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -76,5 +76,5 @@ func Clip(v string) string {
 	if len(v) <= most {
 		return v
 	}
-	return strings.ToValidUTF8(v[:most], "") + "..."
+	return textwrap.Clip(v, most) + "..."
 }

@@ -2,7 +2,8 @@ package codec
 
 import (
 	"fmt"
-	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
 
 // Error conditions.
@@ -51,7 +52,7 @@ func (e *Error) Encode() Value {
 	if e == nil {
 		return nil
 	}
-	text := strings.ToValidUTF8(e.Description[:min(len(e.Description), maxDescription)], "")
+	text := textwrap.Clip(e.Description, maxDescription)
 	if e.Field != "" {
 		return Composite(DescError, Symbol(e.Condition), String(text), Map(Symbol("invalid-field"), Symbol(e.Field)))
 	}
