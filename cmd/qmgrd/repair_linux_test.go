@@ -13,8 +13,8 @@ import (
 )
 
 // newRepairRig sends what is published on the topic "dead" to FROM, as dead letters for TO. TO must have PUT(DISABLED) for that.
-func newRepairRig(t *testing.T, program string) *remoteRig {
-	r := newRemoteRigOf(t, program)
+func newRepairRig(t *testing.T) *remoteRig {
+	r := newRemoteRig(t)
 	r.mqsc(`DEFINE QLOCAL(FROM) MAXDEPTH(100000)
 DEFINE QLOCAL(TO) MAXDEPTH(100000)
 DEFINE SUB(S) TOPICSTR('dead') DEST(TO)
@@ -71,7 +71,7 @@ func TestInterruptedRepairLosesAndDoublesNothing(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			r := newRepairRig(t, "")
+			r := newRepairRig(t)
 			r.patience = 10 * time.Minute
 			for count := 5000; count < 100_000; count *= 2 { // until the command is slow enough to be interrupted
 				r.mqsc("CLEAR QLOCAL(TO)")
@@ -109,7 +109,7 @@ func TestInterruptedRepairLosesAndDoublesNothing(t *testing.T) {
 
 func TestRepairNeedsTheAuthorityOfTheConsole(t *testing.T) {
 	testtier.Long(t)
-	r := newRepairRig(t, "")
+	r := newRepairRig(t)
 	r.addContext("stranger", r.https, "--password-file password --user stranger")
 	r.mqsc("SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('stranger') AUTHADD(CONNECT)")
 	change := func(keyword, grant string) {
@@ -150,42 +150,6 @@ func TestRepairNeedsTheAuthorityOfTheConsole(t *testing.T) {
 	if !regexp.MustCompile(`"user":"stranger".*"action":"discard".*"messagesDiscarded":1\b`).MatchString(log) {
 		t.Errorf("the delete is not in the change log:\n%s", log)
 	}
-}
-
-func TestNewCommandsChangeNothingThatRelease0_9CannotSelect(t *testing.T) {
-	testtier.Long(t)
-	r := newRepairRig(t, testnet.Released(t, testnet.NinthRelease))
-	r.addDeadLetters("a\nb\n")
-	before := r.must("qmgrd browse QM1 FROM --json", "")
-	for _, qm := range []string{"QM1", "@ops"} {
-		for _, line := range []string{"messages count %s FROM", "messages delete %s FROM --all", "messages delete %s FROM --text a",
-			"messages delete %s FROM --msgid 01", "messages retry %s FROM --all --dry-run", "messages move %s FROM --to TO --reason 2053",
-			"get %s FROM --selector colour=1", "get %s FROM --text none", "get %s FROM --older-than 1d", "get %s FROM --reason 2053",
-			"get %s FROM --destination OTHER", "get %s FROM --correlid 00", "browse %s FROM --newer-than 1h"} {
-			got := r.run("qmgrd "+fmt.Sprintf(line, qm), "")
-			if got.code != 10 || got.stdout != "" || !strings.Contains(got.stderr, "restart or upgrade the queue manager") {
-				t.Errorf(line+": %v", qm, got)
-			}
-		}
-		if got := r.must("qmgrd get "+qm+" FROM --msgid 01", "") + r.must("qmgrd get "+qm+" FROM --correlid 01", ""); got != "" {
-			t.Errorf("%s has ignored an identifier: %q", qm, got)
-		}
-	}
-	if got := r.run("runmqsc QM1", "MOVE QLOCAL(FROM) TOQLOCAL(TO)\n"); got.code != 10 {
-		t.Errorf("MOVE QLOCAL: %v", got)
-	}
-	if after := r.must("qmgrd browse QM1 FROM --json", ""); after != before {
-		t.Errorf("the queue has changed from\n%s\nto\n%s", before, after)
-	}
-	if got := r.run("qmgrd log @ops", ""); got.code != 10 || !strings.Contains(got.stderr, "restart or upgrade the queue manager") {
-		t.Errorf("log: %v", got)
-	}
-	if log := r.must("qmgrd log QM1", ""); !strings.Contains(log, "AMQ8003I") {
-		t.Errorf("the local log: %s", log)
-	}
-	r.must("qmgrd status QM1", "")
-	r.must("qmgrd backup QM1 -o backup", "")
-	r.must("qmgrd stop QM1 -w", "")
 }
 
 func TestLogIsFollowed(t *testing.T) {

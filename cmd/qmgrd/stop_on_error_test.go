@@ -5,9 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/qmgrd/qmgrd/internal/base/testtier"
-	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func TestStopOnErrorDoesNotWaitForMoreInput(t *testing.T) {
@@ -40,20 +37,6 @@ func TestStopOnErrorDoesNotWaitForMoreInput(t *testing.T) {
 		}
 	}
 	if got := r.run("runmqsc QM1", "DISPLAY QLOCAL(LATER)\n"); !strings.Contains(got.stdout, "AMQ8147E") {
-		t.Error(got)
-	}
-}
-
-func TestStopOnErrorRunsNothingOnRelease0_9(t *testing.T) {
-	testtier.Long(t)
-	r := newRemoteRigOf(t, testnet.Released(t, testnet.NinthRelease))
-	for _, qm := range []string{"QM1", "@ops"} {
-		got := r.run("runmqsc --stop-on-error "+qm, "DEFINE QLOCAL(A)\n")
-		if got.code != 20 || !strings.Contains(got.stderr, "does not support --stop-on-error") || strings.Contains(got.stdout, "AMQ8145E") {
-			t.Errorf("%s: %v", qm, got)
-		}
-	}
-	if got := r.run("runmqsc QM1", "DISPLAY QLOCAL(A)\n"); !strings.Contains(got.stdout, "AMQ8147E") {
 		t.Error(got)
 	}
 }

@@ -63,11 +63,6 @@ func (d *door) probe(ctx context.Context) error {
 
 // script implements scriptDoor.
 func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.RunOptions, wait time.Duration) (mqsc.Result, error) {
-	if o.StopOnError {
-		if err := d.checkCanStop(ctx); err != nil {
-			return mqsc.Result{}, err
-		}
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	query := o.Query()

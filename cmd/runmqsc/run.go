@@ -320,10 +320,7 @@ func (s *session) piped(ctx context.Context) int {
 	res, err := s.runInputs(ctx, func(in input, o mqsc.RunOptions) (mqsc.Result, error) {
 		return s.script(ctx, s.withSources(mqsc.UntilEnd(in.text), in.file), o)
 	})
-	switch {
-	case errors.Is(err, errCannotStop):
-		return s.refuse(err.Error())
-	case err != nil:
+	if err != nil {
 		return s.broken(err)
 	}
 	return res.ExitCode()

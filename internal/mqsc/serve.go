@@ -120,7 +120,7 @@ func ResultOf(get func(key string) string) (Result, bool) {
 	case "yes", "true", "1":
 		r.Ended = true
 	}
-	r.StoppedAt, _ = strconv.Atoi(get(TrailerStoppedAt)) // 0.9.0 does not send it
+	r.StoppedAt, _ = strconv.Atoi(get(TrailerStoppedAt)) // 0 if it is missing
 	return r, true
 }
 

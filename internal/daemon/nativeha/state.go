@@ -79,9 +79,6 @@ func (u *Users) Changes() uint64 { return u.changes.Load() }
 // Read returns the file, which may be empty.
 func (u *Users) Read() ([]byte, error) { return get(u.store, usersKey) }
 
-// StoredUsers returns the password file in the store of a stopped instance.
-func StoredUsers(s store.Store) ([]byte, error) { return get(s, usersKey) }
-
 var errConcurrentChange = errors.New("another process is changing the users; try again")
 
 // Replace stores the file if it still has the old content.

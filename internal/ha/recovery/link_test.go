@@ -299,7 +299,7 @@ func TestLagIsTheAgeOfTheOldestUnconfirmedCommit(t *testing.T) {
 }
 
 func TestOldSiteIsRefusedButStillPreventsStandalone(t *testing.T) {
-	east := startSiteWith(t, store.Options{Dir: t.TempDir(), FS: vfs.OS()}, "east", nil, func(c *Config) { c.Version = "0.8.0" })
+	east := startSiteWith(t, store.Options{Dir: t.TempDir(), FS: vfs.OS()}, "east", nil, func(c *Config) { c.Version = "0.9.0" })
 	west := startSite(t, t.TempDir(), "west", east)
 	west.awaitProblem(version.UpgradeStep)
 	err := RequireIdleSource(t.Context(), west.cfg, store.OpenMem(), func(doubt error) { t.Errorf("only a warning: %v", doubt) })

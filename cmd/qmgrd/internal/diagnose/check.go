@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/network/group"
@@ -19,7 +20,7 @@ import (
 
 // CheckCommand returns qmgrd check.
 func CheckCommand(e *cli.Env) *cobra.Command {
-	return withSecurityCheck(e, &cobra.Command{Use: "check QM", Short: "verify a stopped queue manager's data, and name its upgrade steps",
+	return withSecurityCheck(e, &cobra.Command{Use: "check QM", Short: "verify a stopped queue manager's data",
 		Example: cli.Examples("qmgrd check QM1", "qmgrd check QM1 --security"),
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -47,13 +48,11 @@ func CheckCommand(e *cli.Env) *cobra.Command {
 			}
 			warnings = append(warnings, daemon.IssuerWarnings(dir, args[0])...)
 			warnings = append(warnings, daemon.TextWarnings(dir, args[0])...)
-			upgrade, err := daemon.UpgradeWarnings(dir, args[0])
-			warnings = append(warnings, upgrade...)
-			if err != nil {
-				warnings = append(warnings, "the check for the upgrade is incomplete: "+err.Error())
-			}
 			if qmdir.NeverJoined(dir, args[0]) {
 				warnings = append(warnings, "this instance is empty, because it has not received the group's data yet")
+			} else if qmdir.AwaitsUpgrade(paths.Dir(dir, args[0])) {
+				warnings = append(warnings, "a release before 0.10.0 last ran this queue manager; "+
+					"run qmgrd check of 0.10.0 first, and read the upgrade notes of that release")
 			}
 			for _, w := range warnings {
 				fmt.Fprintln(e.Stdout, "warning:", w)

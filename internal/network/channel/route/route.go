@@ -34,10 +34,8 @@ type Hop struct {
 	Notes     []string `json:"notes,omitempty"`    // how a cluster chose the destination
 	Class     string   `json:"npmclass,omitempty"` // of Queue
 
-	// Storage is Shared or Temporary if Class does not decide what a restart keeps. Sized says that the path was chosen for
-	// Trace.Size; only 0.9.0 reads it.
+	// Storage is Shared or Temporary if Class does not decide what a restart keeps.
 	Storage string `json:"storage,omitempty"`
-	Sized   bool   `json:"sized,omitempty"`
 
 	// These say where the message may go without the trace.
 	Instances []string `json:"instances,omitempty"` // see Eligible

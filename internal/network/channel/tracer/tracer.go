@@ -106,7 +106,7 @@ func (s *step) forward(h qmgr.Handle, od *mqi.OD, t route.Trace, hop route.Hop) 
 		pmo.Options |= mqi.MQPMO_SET_ALL_CONTEXT
 	}
 	t.Passed = append(slices.Clip(t.Passed), s.m.Name())
-	hop.Forwarded, hop.Sized = true, t.Size > 0
+	hop.Forwarded = true
 	hop.Class, hop.Storage = s.classOf(hop.Queue)
 	data, ok := s.padded(t.With(hop), od)
 	if !ok {

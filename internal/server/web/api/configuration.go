@@ -42,7 +42,7 @@ func (c *Client) Apply(ctx context.Context, request apply.Request) (*apply.Repor
 	if err != nil && strings.Contains(err.Error(), `unknown field "restart"`) {
 		return nil, errNoRestart
 	}
-	return report, orOlderRelease(err, unknownPath)
+	return report, err
 }
 
 // Undo plans the commands that reverse recorded changes, and runs them if the request asks for that.
@@ -58,7 +58,7 @@ func (c *Client) Undo(ctx context.Context, request apply.UndoRequest) (*apply.Re
 	if err == nil && request.Restart != apply.RestartUnnoticed && report.NotInEffect == nil {
 		return nil, errNoRestart
 	}
-	return report, orOlderRelease(err, unknownPath)
+	return report, err
 }
 
 // Deploy replaces message flows.

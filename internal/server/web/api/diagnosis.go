@@ -45,14 +45,12 @@ func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page
 
 // History searches the history of messages. query is in the form of history.ParseQuery.
 func (c *Client) History(ctx context.Context, query url.Values) (history.Answer, error) {
-	answer, err := fetch[history.Answer](ctx, c, get(HistoryPath, query))
-	return answer, orOlderRelease(err, unknownPath)
+	return fetch[history.Answer](ctx, c, get(HistoryPath, query))
 }
 
 // Depths returns the history of a queue's depth, or only that of TPCOUNT if the query names no queue.
 func (c *Client) Depths(ctx context.Context, query url.Values) (history.Depths, error) {
-	depths, err := fetch[history.Depths](ctx, c, get(DepthsPath, query))
-	return depths, orOlderRelease(err, unknownPath)
+	return fetch[history.Depths](ctx, c, get(DepthsPath, query))
 }
 
 // ErrorLog does what the reader's Read would do on the queue manager's machine.
@@ -60,7 +58,7 @@ func (c *Client) ErrorLog(ctx context.Context, r *obs.ErrorLogReader) error {
 	query := url.Values{"since": {fmt.Sprint(max(r.Since.UnixMilli(), 0))}, "follow": {yesNo(r.Follow)}}
 	lines, err := c.openLines(ctx, get(LogEntriesPath, query))
 	if err != nil {
-		return orOlderRelease(err, unknownPath)
+		return err
 	}
 	lines.Idle = r.Flush
 	err = lines.Each(func(line []byte) error {

@@ -83,7 +83,7 @@ func (c *Client) CountMessages(ctx context.Context, queue string, f Filter) (Tot
 		Filter
 	}{true, true, f})
 	if err != nil {
-		return Totals{}, orOlderRelease(err, "MQWB9103E") // for an unknown member
+		return Totals{}, err
 	}
 	return *totals, nil
 }
