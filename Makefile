@@ -12,7 +12,8 @@ SHELL    := /bin/bash
 # Tests and linters compile as the programs do, so that the dependencies are compiled once.
 export CGO_ENABLED ?= 0
 # gRPC's debug pages use templates, which make the linker keep every method. Without them, each test of the server links faster.
-export GOFLAGS := -tags=grpcnotrace $(shell $(GO) env GOFLAGS) -trimpath
+# The programs are stripped, so the compiler need not write debug information. With a larger heap, it and the linker use less CPU time.
+export GOFLAGS := -tags=grpcnotrace -gcflags=all=-dwarf=false '-toolexec=env GOGC=600 GOMEMLIMIT=2GiB' $(shell $(GO) env GOFLAGS) -trimpath
 
 .PHONY: e2e-package e2e-run e2e-security e2e-clients e2e-recovery
 .PHONY: crash-core bench-core help help-all lint release-check all build demo demo-console check fmt vet staticcheck tidy bench bench-servers fuzz crash e2e samples bench-java install cross clean
