@@ -189,6 +189,7 @@ func (l smallBufferListener) Accept() (net.Conn, error) { return smallBuffers(l.
 
 // The client writes further gets while the queue manager is blocked on replies that fill the buffers.
 func TestLongRoundsPassThroughSmallSocketBuffers(t *testing.T) {
+	t.Parallel()
 	cert, pool, err := certificate()
 	if err != nil {
 		t.Fatal(err)

@@ -133,6 +133,7 @@ func TestIdleConnectionEnds(t *testing.T) {
 
 // Verbs after pauses of any length get their answers: whoever reads hands over.
 func TestPauses(t *testing.T) {
+	t.Parallel()
 	s := serve(t, nil, "DEFINE QLOCAL(Q)")
 	c := s.connect(t)
 	q := open(t, c, "Q", mq.Output|mq.Input)
