@@ -3,10 +3,13 @@ package main
 import (
 	"archive/tar"
 	"compress/gzip"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/piecewise"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -24,10 +28,21 @@ import (
 // putAndGet sends lines to Q and back through a context. Every message must arrive once, and in order.
 func (r *remoteRig) putAndGet(context, lines string) {
 	r.t.Helper()
+	r.passThrough(context, lines)
+	r.wantNoneLeft()
+}
+
+// passThrough is putAndGet without a look at what is left, which the next get would print.
+func (r *remoteRig) passThrough(context, lines string) {
+	r.t.Helper()
 	r.must("qmgrd put "+context+" Q", lines)
 	if got := r.must("qmgrd get "+context+" Q", ""); got != lines {
 		r.t.Fatalf("%d messages were put, and %d got", strings.Count(lines, "\n"), strings.Count(got, "\n"))
 	}
+}
+
+func (r *remoteRig) wantNoneLeft() {
+	r.t.Helper()
 	if left := r.must("qmgrd browse QM1 Q", ""); left != "" {
 		r.t.Fatalf("%d messages are left", strings.Count(left, "\n"))
 	}
@@ -54,8 +69,9 @@ func TestReloadsOfNginxLoseAndDoubleNothing(t *testing.T) {
 		}
 	})
 	for range 40 {
-		r.putAndGet("@nginx", numberedLines(3000, 110))
+		r.passThrough("@nginx", numberedLines(3000, 110))
 	}
+	r.wantNoneLeft()
 }
 
 // In each round, the gateway passes one request on and drops its reply.
@@ -140,6 +156,48 @@ func TestInterruptedGetOfAContextHoldsNothing(t *testing.T) {
 	}
 	if status := r.mqsc("DISPLAY QSTATUS(Q) IPPROCS"); !strings.Contains(status, "IPPROCS(0)") {
 		t.Error(status)
+	}
+}
+
+func TestClientOfAContextOutlastsARestart(t *testing.T) {
+	testtier.Long(t)
+	r := newRemoteRig(t)
+	pem, err := os.ReadFile(filepath.Join(r.data, "QM1/https/tls.crt"))
+	roots := x509.NewCertPool()
+	if err != nil || !roots.AppendCertsFromPEM(pem) {
+		t.Fatal(err)
+	}
+	client := adminsock.NewHTTPS(adminsock.Server{URL: "https://" + r.https, QMgr: "QM1", TLS: &tls.Config{RootCAs: roots}})
+	client.User, client.Password = "ops", remotePassword
+	r.mqsc("DEFINE QLOCAL(Q)")
+	put := func() {
+		resp, err := client.Do(t.Context(), adminsock.Request{Method: http.MethodPost, Path: "/qmgrd/put", Query: url.Values{"queue": {"Q"}},
+			Body: strings.NewReader("\x00\x00\x00\x01a")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		_, _ = io.Copy(io.Discard, resp.Body) // the get shows the result
+		if got := r.must("qmgrd get QM1 Q", ""); got != "a\n" {
+			t.Fatalf("%s, and got %q", resp.Status, got)
+		}
+	}
+	put()
+	r.must("qmgrd stop QM1 -w", "")
+	r.must("qmgrd start QM1 --detach --http "+r.https, "")
+	put()
+}
+
+func TestPutWithoutAuthorityThroughAContextGetsAdvice(t *testing.T) {
+	testtier.Long(t)
+	r := newRemoteRig(t)
+	r.mqsc("DEFINE QLOCAL(Q)")
+	r.addContext("monitor", r.https, "--user monitor --password-file password")
+	for _, line := range []string{"put @monitor Q text", "get @monitor Q", "publish @monitor t text", "messages count @monitor Q"} {
+		got := r.run("qmgrd "+line, "")
+		if got.code != 10 || !strings.Contains(got.stderr, "2035") || !strings.Contains(got.stderr, "SET AUTHREC") {
+			t.Errorf("%s: %v", line, got)
+		}
 	}
 }
 

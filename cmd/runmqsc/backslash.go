@@ -10,14 +10,14 @@ import (
 	"io"
 	"maps"
 	"os"
-	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/duration"
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -184,14 +184,14 @@ func (s *session) watch(ctx context.Context, arg string) error {
 	seconds := 2.0
 	if arg != "" {
 		var err error
-		if seconds, err = strconv.ParseFloat(arg, 64); err != nil || !(seconds >= 0.1 && seconds <= 86400) {
+		if seconds, err = duration.Parse[float64](arg, time.Second); err != nil || !(seconds >= 0.1 && seconds <= 86400) {
 			return fmt.Errorf(`\watch %s: specify between 0.1 and 86400 seconds`, arg)
 		}
 	}
 	if s.lastDisplay == "" {
 		return errors.New(`\watch repeats the last DISPLAY command; run one first`)
 	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	ctx, stop := interrupt.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	for ctx.Err() == nil {
 		fmt.Fprintf(s.out, "\n%s  %s\n", time.Now().Format(time.TimeOnly), s.lastDisplay)

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -108,7 +108,7 @@ func (s *session) runOnTerminal(cmd *exec.Cmd) error {
 		cmd.Stdout = terminal
 	}
 	keys := make(chan os.Signal, 1) // these keys are for the program
-	signal.Notify(keys, os.Interrupt, syscall.SIGQUIT)
-	defer signal.Stop(keys)
+	interrupt.Notify(keys, os.Interrupt, syscall.SIGQUIT)
+	defer interrupt.Stop(keys)
 	return cmd.Run()
 }

@@ -9,11 +9,14 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/signal"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/duration"
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
@@ -68,7 +71,18 @@ func explainQuery(arg string) (url.Values, error) {
 			query.Add(name, unquote(words[i]))
 		}
 	}
+	for i, wait := range query["wait"] {
+		if query["wait"][i], err = wholeSeconds(wait); err != nil {
+			return nil, fmt.Errorf("--wait %s: %w", cellText(wait), err)
+		}
+	}
 	return query, nil
+}
+
+// wholeSeconds converts a time, which may have a unit, for a request's parameter.
+func wholeSeconds(text string) (string, error) {
+	seconds, err := duration.Parse[int](text, time.Second)
+	return strconv.Itoa(seconds), err
 }
 
 func (s *session) explain(ctx context.Context, arg string) error {
@@ -83,7 +97,7 @@ func (s *session) explain(ctx context.Context, arg string) error {
 	var result struct {
 		Steps []struct{ Stage, Text string }
 	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	ctx, stop := interrupt.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	request := adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/explain", Query: query}
 	if query.Has("route") {

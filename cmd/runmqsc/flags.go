@@ -5,11 +5,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/duration"
 	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 )
 
@@ -55,7 +55,7 @@ Options:
   -c          connect as a client using MQSERVER (CHANNEL/TCP/host(port)) or the JSON client
               channel definition table at MQCCDTURL (file:///...), with TLS keys from
               MQSSLKEYR. The queue manager's command server runs the commands
-  -w seconds  time to wait for each reply. A queue manager that is not local
+  -w seconds  time to wait for each reply, as in 30 or 2m. A queue manager that is not local
               is reached over channels, through the default queue manager
   -m local    with -w, send the commands through this local queue manager
   -u user     user ID; the password is prompted for, or read from the first line of input.
@@ -216,9 +216,9 @@ func (f *flags) short(letters string, rest []string) ([]string, error) {
 func (f *flags) set(c byte, val string) error {
 	switch c {
 	case 'w':
-		n, err := strconv.Atoi(val)
+		n, err := duration.Parse[int](val, time.Second)
 		if err != nil || n < 1 || n > maxWait {
-			return fmt.Errorf("-w %s: specify between 1 and %d seconds", val, maxWait)
+			return fmt.Errorf("-w %s: specify between 1 and %d whole seconds, as in 30, 30s or 2m", val, maxWait)
 		}
 		f.wait = time.Duration(n) * time.Second
 	case 'm':

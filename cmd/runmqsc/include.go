@@ -6,13 +6,13 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -92,7 +92,7 @@ func (s *session) interrupts(ctx context.Context) (once, twice context.Context, 
 	twice, second := context.WithCancel(ctx)
 	once, first := context.WithCancel(twice)
 	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, os.Interrupt)
+	interrupt.Notify(signals, os.Interrupt)
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer second()
@@ -111,7 +111,7 @@ func (s *session) interrupts(ctx context.Context) (once, twice context.Context, 
 		}
 	})
 	return once, twice, func() {
-		signal.Stop(signals)
+		interrupt.Stop(signals)
 		second()
 		watching.Wait()
 	}

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"os/user"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
@@ -123,7 +123,7 @@ func (s *session) runCommands(ctx context.Context, tt lineReader, lines []string
 
 // typed sends the lines of a complete command.
 func (s *session) typed(ctx context.Context, tt lineReader, lines []string, total mqsc.Result) mqsc.Result {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	ctx, stop := interrupt.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	var script strings.Builder
 	if _, err := io.Copy(&script, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n"), "")); err != nil {

@@ -6,21 +6,22 @@ package main
 import (
 	"context"
 	"os"
-	"os/signal"
 	"syscall"
 	"time"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 )
 
 // exitWait limits the time from SIGTERM to the exit, for calls that no context ends, such as a write to a full pipe.
 const exitWait = 3 * time.Second
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, stop := interrupt.NotifyContext(context.Background(), syscall.SIGTERM)
 	context.AfterFunc(ctx, func() {
 		time.Sleep(exitWait)
-		os.Exit(exitNothing)
+		interrupt.Exit(exitNothing)
 	})
 	code := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
-	os.Exit(code)
+	interrupt.Exit(code)
 }

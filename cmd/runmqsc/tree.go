@@ -11,10 +11,10 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/signal"
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
@@ -73,7 +73,7 @@ func (s *session) tree(ctx context.Context, arg string) error {
 		topic = &arg
 		query.Set("topic", arg)
 	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	ctx, stop := interrupt.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	var view struct {
 		Text   string

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
@@ -16,7 +17,7 @@ func (c *Context) Client() (*adminsock.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("context %s: %v", c.Name, err)
 	}
-	return adminsock.NewHTTPS(adminsock.Server{Label: "@" + c.Name, URL: c.URL, QMgr: c.QMgr, TLS: config}), nil
+	return adminsock.NewHTTPS(adminsock.Server{Label: "@" + c.Name, URL: c.URL, QMgr: c.QMgr, TLS: config, Calls: interrupt.Calls()}), nil
 }
 
 // Prompts reports whether LogIn asks for a password.

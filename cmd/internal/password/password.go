@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 )
 
 // Read turns the echo off, prompts on out, and reads one line. It restores the terminal, also after Ctrl-C. After an error the
@@ -24,8 +25,8 @@ func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
 		return "", err
 	}
 	signals := make(chan os.Signal, 3)
-	signal.Notify(signals, os.Interrupt, unix.SIGTERM, unix.SIGCONT)
-	defer signal.Stop(signals)
+	interrupt.Notify(signals, os.Interrupt, unix.SIGTERM, unix.SIGCONT)
+	defer interrupt.Stop(signals)
 	silent := *before
 	silent.Lflag = silent.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
 	silent.Iflag |= unix.ICRNL

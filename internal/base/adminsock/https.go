@@ -41,6 +41,7 @@ type Server struct {
 	URL   string // https://host:port
 	QMgr  string // the server must not name another queue manager; blank accepts any
 	TLS   *tls.Config
+	Calls *piecewise.Calls // may be nil
 }
 
 // link is the state of a client of an HTTPS port.
@@ -320,7 +321,7 @@ func (c *Client) roundTrip(req *http.Request, outcome string) (*http.Response, e
 	var run string
 	if inPieces {
 		run = *c.link.run.Load()
-		client.Transport = piecewise.Transport{Base: client.Transport, Clock: clock.Real(), Run: run}
+		client.Transport = piecewise.Transport{Base: client.Transport, Clock: clock.Real(), Run: run, Calls: c.link.Calls}
 	} else {
 		req = streamed(req)
 	}

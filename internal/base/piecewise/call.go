@@ -57,6 +57,7 @@ type call struct {
 
 	monitor
 	admitted bool
+	away     bool            // the client has graceTime to return
 	broken   bool            // no more pieces pass
 	busy     map[string]bool // the paths that have a request in progress
 
@@ -112,6 +113,8 @@ func (c *call) breakOff() {
 	c.cancel()
 }
 
+func (c *call) setAway(away bool) { c.change(func() { c.away = away }) }
+
 // Read returns what has arrived, even if the call has been broken off since: it may be an acknowledgement.
 func (c *call) Read(p []byte) (int, error) {
 	c.mu.Lock()
@@ -152,13 +155,13 @@ func (c *call) WriteHeader(status int) {
 	}
 }
 
-// Write waits for as long as the client keeps the call alive, because its own reader may be slow.
+// Write waits for as long as the client keeps the call alive, because its own reader may be slow. It also waits while the client is away.
 func (c *call) Write(p []byte) (written int, err error) {
 	c.WriteHeader(http.StatusOK)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for written < len(p) {
-		c.await(context.Background(), 0, func() bool { return len(c.out) < c.outLimit || c.broken })
+		c.await(context.Background(), 0, func() bool { return len(c.out) < c.outLimit && !c.away || c.broken })
 		if c.broken {
 			return written, errBrokenOff
 		}

@@ -2,8 +2,10 @@ package piecewise
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,6 +50,8 @@ type Transport struct {
 	Clock clock.Clock
 	// Run is RunOf the server's latest reply. If it is blank, no piece is repeated.
 	Run string
+	// Calls keeps track of the calls in progress. It may be nil.
+	Calls *Calls
 }
 
 // Connections is how many of them one request uses.
@@ -56,6 +60,8 @@ const Connections = 3
 // RoundTrip implements http.RoundTripper.
 func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	c := &caller{base: t.Base, run: t.Run, req: req, trailer: http.Header{}, pieces: make(chan arrival), sent: make(chan struct{})}
+	c.calls, c.chosenID = cmp.Or(t.Calls, new(Calls)), rand.Text()
+	defer c.calls.blockIfAbandoned()
 	c.init(t.Clock)
 	c.ctx, c.fail = context.WithCancelCause(req.Context())
 	resp, err := c.open()
@@ -67,14 +73,16 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // caller is the client's side of one request, and the body of its reply.
 type caller struct {
-	base    http.RoundTripper
-	req     *http.Request
-	id      string
-	run     string          // see Transport
-	ctx     context.Context // its cause is the first failure
-	fail    context.CancelCauseFunc
-	lanes   sync.WaitGroup
-	closing sync.Once
+	base     http.RoundTripper
+	req      *http.Request
+	calls    *Calls
+	chosenID string          // see callID
+	id       string          // blank until the first piece has arrived
+	run      string          // see Transport
+	ctx      context.Context // its cause is the first failure
+	fail     context.CancelCauseFunc
+	lanes    sync.WaitGroup
+	closing  sync.Once
 
 	monitor
 	unsent   []byte
@@ -95,9 +103,12 @@ type arrival struct {
 
 func (c *caller) open() (*http.Response, error) {
 	opening, data, whole := c.opening()
+	if c.run != "" {
+		c.calls.add(c)
+	}
 	var complete *http.Response
 	var run string
-	err := c.deliver(opening, data, func(resp *http.Response) (err error) {
+	err := c.deliverOpening(opening, data, func(resp *http.Response) (err error) {
 		run = RunOf(resp)
 		if resp.Header.Get(pieceHeader) != "" {
 			return c.readFirst(resp)
@@ -167,6 +178,9 @@ func (c *caller) readComplete(resp *http.Response) error {
 	case resp.Header.Get(Header) != refused && c.id == "":
 		resp.Body = io.NopCloser(bytes.NewReader(data))
 		return nil
+	case resp.Header.Get(ageHeader) != "" && c.id == "":
+		age, _ := time.ParseDuration(resp.Header.Get(ageHeader)) // 0 lets nothing run twice
+		return &restartedError{run: RunOf(resp), age: age}
 	case resp.StatusCode == http.StatusGone, c.id != "":
 		return errGone
 	case Repeated(resp.Request): // an earlier attempt may have started the call
@@ -217,6 +231,7 @@ func (c *caller) advance() error {
 }
 
 func (c *caller) Read(p []byte) (int, error) {
+	defer c.calls.blockIfAbandoned()
 	for len(c.current.data) == 0 {
 		if err := c.advance(); err != nil {
 			return 0, err
@@ -230,21 +245,20 @@ func (c *caller) Read(p []byte) (int, error) {
 // Close ends a call that is not over. What has been read of the request's body is sent first, because it may be an acknowledgement.
 func (c *caller) Close() error {
 	c.closing.Do(func() {
+		defer c.calls.remove(c)
 		if c.req.Body != nil {
 			c.req.Body.Close()
 		}
 		c.mu.Lock()
-		early := c.id != "" && !c.over
+		openingCancelled := c.id == "" && c.run != "" && c.req.Context().Err() != nil
+		early := c.id != "" && !c.over || openingCancelled
 		c.mu.Unlock()
 		if early {
 			select {
 			case <-c.sent:
 			case <-c.clock.After(goodbyeTime):
 			}
-			ctx, cancel := context.WithCancel(context.WithoutCancel(c.ctx))
-			defer cancel()
-			defer c.clock.AfterFunc(goodbyeTime, cancel).Stop()
-			_ = c.tell(ctx, "close") // otherwise the lease ends the call
+			c.sendClose()
 		}
 		c.fail(errClosed)
 		c.lanes.Wait()
@@ -252,10 +266,19 @@ func (c *caller) Close() error {
 	return nil
 }
 
+// sendClose tells the server to end the call.
+func (c *caller) sendClose() {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(c.ctx))
+	defer cancel()
+	defer c.clock.AfterFunc(goodbyeTime, cancel).Stop()
+	_ = c.tell(ctx, "close") // otherwise the lease ends the call
+}
+
 // readInput copies the request's body to unsent. Nothing waits for it, because a read of standard input cannot be interrupted.
 // It closes the body, so that a caller that writes to a pipe does not wait for a call that has failed.
 func (c *caller) readInput() {
 	defer c.req.Body.Close()
+	defer c.calls.blockIfAbandoned()
 	buffer := make([]byte, 32<<10)
 	for err := error(nil); err == nil && c.ctx.Err() == nil; {
 		var n int

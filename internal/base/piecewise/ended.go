@@ -2,6 +2,7 @@ package piecewise
 
 import (
 	"crypto/rand"
+	"strings"
 	"time"
 )
 
@@ -15,12 +16,19 @@ const (
 // The server's lock guards it.
 type endedCalls struct {
 	// run identifies this memory. While it stays the same, a call that is neither in progress nor remembered has not run.
+	// It begins with serverOf, which changes only at a restart.
 	run string
 
 	byID     map[string]*endedCall
 	order    []*endedCall // the oldest first
 	stripped int          // how many of the oldest have had to give up their last piece
 	size     int          // of the last pieces
+}
+
+// serverOf returns the part of a run that identifies the Server.
+func serverOf(run string) string {
+	server, _, _ := strings.Cut(run, ".")
+	return server
 }
 
 type endedCall struct {
@@ -33,7 +41,7 @@ func (e *endedCalls) add(call *endedCall) {
 	e.expire(call.at)
 	if len(e.order) == maxEnded {
 		e.dropOldest()
-		e.run = rand.Text()
+		e.run = serverOf(e.run) + "." + rand.Text()
 	}
 	e.byID[call.id], e.order = call, append(e.order, call)
 	if call.last != nil {

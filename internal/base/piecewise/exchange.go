@@ -21,7 +21,7 @@ func (c *caller) follow(ctx context.Context, step string, query url.Values, data
 	r.Header = c.req.Header.Clone()
 	r.Header.Set("Content-Type", "application/octet-stream")
 	r.Header.Set(Header, follows)
-	r.Header.Set(idHeader, c.id)
+	r.Header.Set(idHeader, c.callID())
 	return c.deliver(r, data, func(resp *http.Response) error {
 		defer resp.Body.Close()
 		switch resp.StatusCode {
@@ -34,6 +34,14 @@ func (c *caller) follow(ctx context.Context, step string, query url.Values, data
 		}
 		return GatewayError(resp.StatusCode)
 	})
+}
+
+// callID returns the identifier of the call. A server that repeats nothing gives it in the first piece.
+func (c *caller) callID() string {
+	if c.run == "" {
+		return c.id
+	}
+	return c.chosenID
 }
 
 // tell is follow for a request that has neither data nor a result.

@@ -49,7 +49,8 @@ func (c *caller) opening() (_ *http.Request, data []byte, whole bool) {
 	}
 	r.Header.Set(Header, follows)
 	r.Header.Set(openHeader, kind)
-	r.Header.Set(idHeader, rand.Text())
+	r.Header.Set(idHeader, c.chosenID)
+	r.Header.Set(knownHeader, c.run)
 	if query := r.URL.RawQuery; len(query) > maxURLQuery {
 		r.Header.Set(queryHeader, strconv.Itoa(len(query)))
 		r.URL.RawQuery, data = "", append([]byte(query), data...)

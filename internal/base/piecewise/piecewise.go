@@ -14,14 +14,20 @@
 //     The server remembers a call for [keepTime] after its end.
 //   - A piece of the request names its range of bytes, and the server takes only the bytes that it lacks.
 //   - The pieces of the reply are numbered. The server keeps the latest one, until the client asks for the next.
-//   - A broken connection ends the call only if no watch follows within [graceTime].
+//   - A broken connection ends the call only if no watch follows within [graceTime]. Meanwhile the handler's writes wait, so it
+//     stops at the first result that it cannot report. A process that ends on purpose closes its [Calls] first.
 //
 // The client repeats a request after a broken connection, a damaged reply, a gateway's 5xx or [answerTime] of silence. It gives up after
 // [maxAttempts], or when the server has answered nothing for [silenceTime].
 //
 // Every reply of the server has [runHeader]. It tells the server's replies from a gateway's, says that the server can repeat pieces, and
-// changes whenever the server has lost its memory of calls, as at a restart. A repeated opening carries the value that the client knew
-// before the first attempt. If that is out of date, the server refuses to start the call, because it may have run already.
+// changes whenever the server has lost its memory of calls, as at a restart. Every opening carries the value that the client knew
+// before the first attempt, because a gateway may repeat it too. A server that has started since then refuses the call, which may have run
+// already, and says how long ago it started. If that was before the first attempt, no earlier server can have run the call, and the
+// client opens it again with the new value. This relies on one server of a queue manager having ended before the next starts.
+//
+// A server that has had to forget calls early, beyond [maxEnded], refuses only the client's own repetitions, which are marked.
+// So a gateway must not repeat an opening after [keepTime], or after maxEnded other calls have ended.
 //
 // Release 0.10.0 has no such header, and repeats nothing in either role. A repeatable opening looks to it like a piece of an unknown call,
 // which it refuses.
@@ -52,6 +58,8 @@ const (
 
 	runHeader    = "Qmgrd-Run"
 	againHeader  = "Qmgrd-Again"  // in a repeated request: the runHeader that the client knew
+	knownHeader  = "Qmgrd-Known"  // in an opening: the same, from the first attempt on
+	ageHeader    = "Qmgrd-Age"    // in the refusal of an opening for an earlier server: how long ago this one started
 	openHeader   = "Qmgrd-Open"   // openWhole or openParts: the request opens the call in idHeader, whose pieces can be repeated
 	queryHeader  = "Qmgrd-Query"  // the length of a long query, which begins the body of an opening
 	methodHeader = "Qmgrd-Method" // GET, if the opening is a POST only because of its long query

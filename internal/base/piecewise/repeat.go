@@ -1,6 +1,7 @@
 package piecewise
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -52,7 +53,32 @@ func (c *caller) deliver(r *http.Request, data []byte, read func(*http.Response)
 			return err
 		}
 		r = r.Clone(r.Context())
-		r.Header.Set(againHeader, c.run)
+		r.Header.Set(againHeader, cmp.Or(r.Header.Get(knownHeader), c.run))
+	}
+}
+
+// restartedError is the refusal of an opening that was meant for an earlier server.
+type restartedError struct {
+	run string
+	age time.Duration
+}
+
+func (*restartedError) Error() string { return errGone.Error() }
+
+// deliverOpening is deliver for the opening. If the server had restarted before the first attempt, it opens the call on the new one.
+func (c *caller) deliverOpening(r *http.Request, data []byte, read func(*http.Response) error) error {
+	for again := false; ; again = true {
+		began := c.clock.Now()
+		err := c.deliver(r, data, read)
+		restarted, ok := errors.AsType[*restartedError](err)
+		if !ok {
+			return err
+		}
+		if again || restarted.age <= c.clock.Now().Sub(began) {
+			return errGone
+		}
+		r = r.Clone(r.Context())
+		r.Header.Set(knownHeader, restarted.run)
 	}
 }
 
@@ -61,5 +87,6 @@ func mayPass(err error) bool {
 	if status, ok := errors.AsType[GatewayError](err); ok {
 		return status >= http.StatusInternalServerError
 	}
-	return err != errGone && !errors.Is(err, ErrMisrouted) && !errors.As(err, new(*RefusedError))
+	return err != errGone && !errors.Is(err, ErrMisrouted) && !errors.As(err, new(*RefusedError)) &&
+		!errors.As(err, new(*restartedError))
 }

@@ -127,7 +127,8 @@ func TestOpeningIsNotRepeatedOnARestartedServer(t *testing.T) {
 		if err != errGone || runs.Load() != 1 {
 			t.Errorf("%d runs: %v", runs.Load(), err)
 		}
-		if _, _, err := postThrough(t, before.transport(after), nil); err != nil {
+		time.Sleep(time.Millisecond)
+		if _, _, err := postThrough(t, before.transport(after), nil); err != nil || runs.Load() != 2 {
 			t.Errorf("a new call: %v", err)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
@@ -28,6 +29,7 @@ type Server struct {
 	next  http.Handler
 	clock clock.Clock
 	known func(*http.Request)
+	began time.Time
 
 	mu       invariants.Mutex
 	calls    map[string]*call // nil after Close
@@ -40,7 +42,7 @@ type Server struct {
 
 // NewServer returns a server for next, which must call Admit. known is told of each request that belongs to an admitted call.
 func NewServer(next http.Handler, c clock.Clock, known func(*http.Request)) *Server {
-	return &Server{next: next, clock: c, known: known, calls: map[string]*call{}, perUser: map[string]int{},
+	return &Server{next: next, clock: c, known: known, began: c.Now(), calls: map[string]*call{}, perUser: map[string]int{},
 		ended: endedCalls{run: rand.Text(), byID: map[string]*endedCall{}}}
 }
 
@@ -109,6 +111,12 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, err.Error())
 		return
 	}
+	if known := r.Header.Get(knownHeader); known != "" && serverOf(known) != serverOf(w.Header().Get(runHeader)) {
+		described.cancel()
+		w.Header().Set(ageHeader, s.clock.Now().Sub(s.began).String())
+		refuse(w, http.StatusGone, errGone.Error())
+		return
+	}
 	c, first, err := s.start(described, inner)
 	if c != described {
 		described.cancel()
@@ -144,6 +152,7 @@ func (s *Server) start(c *call, r *http.Request) (*call, *numbered, error) {
 	defer s.mu.Unlock()
 	if running := s.calls[c.id]; running != nil {
 		running.watches++
+		running.setAway(false)
 		running.lease.Reset(leaseTime)
 		return running, nil, nil
 	}
@@ -185,6 +194,7 @@ func (s *Server) disconnected(c *call) {
 		s.remove(c)
 	} else if c.watches == 0 && s.calls[c.id] == c {
 		c.watched = false
+		c.setAway(true)
 		c.lease.Reset(graceTime)
 	}
 	s.mu.Unlock()
@@ -248,6 +258,7 @@ func (s *Server) remove(c *call) {
 }
 
 // find returns the call of a later request, and renews its lease. If the call has ended, it returns the last piece if that is kept.
+// It does not find a call before that has been admitted, because anyone can choose an identifier.
 func (s *Server) find(id string, isWatch bool) (*call, *numbered) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -255,11 +266,15 @@ func (s *Server) find(id string, isWatch bool) (*call, *numbered) {
 		return nil, ended.last
 	}
 	c := s.calls[id]
-	if c != nil && isWatch {
+	if c == nil || c.user == nil {
+		return nil, nil
+	}
+	if isWatch {
+		c.setAway(false)
 		c.watched = true
 		c.watches++
 	}
-	if c != nil && c.watched {
+	if c.watched {
 		c.lease.Reset(leaseTime)
 	}
 	return c, nil

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/messaging"
 	"github.com/qmgrd/qmgrd/internal/client/load"
@@ -59,13 +60,13 @@ func measure(e *cli.Env, data string, o *options) error {
 	sending, stopSending := context.WithCancelCause(ctx)
 	defer stopSending(nil)
 	signals, done := make(chan os.Signal, 1), make(chan struct{})
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	interrupt.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
-		signal.Notify(signals, syscall.SIGHUP)
+		interrupt.Notify(signals, syscall.SIGHUP)
 	}
 	defer close(done)
 	go func() {
-		defer signal.Stop(signals)
+		defer interrupt.Stop(signals)
 		for _, cancel := range []context.CancelCauseFunc{stopSending, abandon} {
 			select {
 			case <-signals:

@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -103,7 +103,7 @@ func (e *Env) WithManager(p *Parsed, run func(context.Context, *api.Client) erro
 	if len(p.Args) > 0 {
 		return UsageError(fmt.Errorf("unexpected argument %q; name the queue manager with -m", p.Args[0]))
 	}
-	ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interrupt.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var cl *api.Client
 	dir, qm, err := ManagerOfArgs(&Parsed{Args: p.All["-m"]})

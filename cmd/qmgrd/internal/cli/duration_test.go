@@ -8,7 +8,7 @@ import (
 
 func TestDurationTakesAUnitOrKeepsItsOwn(t *testing.T) {
 	var tenths int
-	expiry := duration[int]{&tenths, 100 * time.Millisecond}
+	expiry := durationFlag[int]{&tenths, 100 * time.Millisecond}
 	for text, want := range map[string]int{"60": 60, "60s": 600, "1.5s": 15, "300ms": 3, "1h30m": 54000, "7d": 6048000, "0": 0} {
 		if err := expiry.Set(text); err != nil || tenths != want {
 			t.Errorf("%s: %d, %v", text, tenths, err)
@@ -21,7 +21,7 @@ func TestDurationTakesAUnitOrKeepsItsOwn(t *testing.T) {
 		}
 	}
 	var seconds float64
-	if err := (duration[float64]{&seconds, time.Second}).Set("250ms"); err != nil || seconds != 0.25 {
+	if err := (durationFlag[float64]{&seconds, time.Second}).Set("250ms"); err != nil || seconds != 0.25 {
 		t.Errorf("%v, %v", seconds, err)
 	}
 }

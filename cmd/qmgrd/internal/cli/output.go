@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"os"
-	"os/signal"
 	"regexp"
 	"syscall"
 	"unicode"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
@@ -22,7 +22,7 @@ import (
 // OutliveReaders keeps a queue manager running when its terminal or the reader of its log closes or stalls. The signals
 // are caught, not ignored, because service programs would inherit an ignored signal.
 func (e *Env) OutliveReaders() {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
+	interrupt.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
 	e.Stdout, e.Stderr = obs.NewLossyWriter(e.Stdout), obs.NewLossyWriter(e.Stderr)
 }
 

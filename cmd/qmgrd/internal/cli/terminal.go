@@ -5,9 +5,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 )
@@ -36,8 +36,8 @@ func (e *Env) Page(text string) error {
 		}
 		pager.Stdin, pager.Stdout, pager.Stderr = strings.NewReader(text), e.Stdout, e.Stderr
 		interrupts := make(chan os.Signal, 1) // Ctrl-C is for the pager
-		signal.Notify(interrupts, os.Interrupt)
-		defer signal.Stop(interrupts)
+		interrupt.Notify(interrupts, os.Interrupt)
+		defer interrupt.Stop(interrupts)
 		if pager.Run() == nil || len(interrupts) > 0 {
 			return nil
 		}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/signal"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/daemon/temporary"
@@ -36,7 +36,7 @@ func predictOnNew(e *cli.Env, files *templates) (_ *diff.Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM) // so that its directory is removed
+	ctx, stop := interrupt.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM) // so that its directory is removed
 	defer stop()
 	server, err := temporary.Start(ctx, temporary.Options{Bare: true, Log: io.Discard})
 	if err != nil {

@@ -36,6 +36,16 @@ func withOtherCase(e *cli.Env, cl *api.Client, queue string, err error) error {
 	return err
 }
 
+const grantAdvice = "grant the authority with SET AUTHREC; the queue manager's error log says which one is missing"
+
+// withGrantAdvice adds the remedy to reason 2035 of an HTTP request. A refused login has no reason code there.
+func withGrantAdvice(err error) error {
+	if cli.ReasonOf(err) != mqi.MQRC_NOT_AUTHORIZED {
+		return err
+	}
+	return cli.Reword(fmt.Sprintf("%v; %s", err, grantAdvice), err)
+}
+
 // announceInput tells a person who has given no input why the command waits.
 func announceInput(e *cli.Env, f messageFlags) {
 	switch {

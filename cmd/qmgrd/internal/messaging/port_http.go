@@ -3,7 +3,6 @@ package messaging
 import (
 	"bufio"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -63,25 +62,16 @@ func (p *httpPort) Put(r api.PutRequest, from source, ids io.Writer) (putCount, 
 	return count, err
 }
 
-func (p *httpPort) Take(r api.GetRequest, to api.Receiver) (taken api.Taken, err error) {
+func (p *httpPort) Take(r api.GetRequest, to api.Receiver) (api.Taken, error) {
 	p.queue = r.Queue
-	p.receive(func(ctx context.Context) { taken, err = p.client.Get(ctx, r, to) })
-	return taken, err
+	return p.client.Get(p.e.Ctx, r, to)
 }
 
 func (p *httpPort) Request(r api.Request, body []byte, to api.Receiver) (replies int, kept string, err error) {
 	p.queue = r.Queue
-	p.receive(func(ctx context.Context) { replies, kept, err = p.client.Request(ctx, r, body, to) })
-	return replies, kept, err
+	return p.client.Request(p.e.Ctx, r, body, to)
 }
 
-// receive runs a request that gets messages.
-func (p *httpPort) receive(request func(context.Context)) {
-	if p.client.Remote() {
-		closedBySignal(p.e.Ctx, request)
-	} else {
-		request(p.e.Ctx)
-	}
+func (p *httpPort) Close(result error) error {
+	return withGrantAdvice(withOtherCase(p.e, p.client, p.queue, result))
 }
-
-func (p *httpPort) Close(result error) error { return withOtherCase(p.e, p.client, p.queue, result) }

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/mq"
@@ -65,7 +65,7 @@ func (p *mqiPort) Request(r api.Request, body []byte, to api.Receiver) (replies 
 			return 0, "", err
 		}
 	}
-	waiting, stop := signal.NotifyContext(p.ctx, os.Interrupt, syscall.SIGTERM) // or a permanent dynamic queue would stay
+	waiting, stop := interrupt.NotifyContext(p.ctx, os.Interrupt, syscall.SIGTERM) // or a permanent dynamic queue would stay
 	defer stop()
 	q, err := p.conn.Open(waiting, r.ReplyTo, mq.InputShared)
 	if err != nil {

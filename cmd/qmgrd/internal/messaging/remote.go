@@ -155,7 +155,7 @@ func remoteError(err error) error {
 	text := err
 	advice := adviceFor[m.Reason]
 	if m.Reason == mq.NotAuthorized && !strings.HasPrefix(m.Op, "MQCONN") { // the login was accepted
-		advice = "grant the authority with SET AUTHREC; the queue manager's error log says which one is missing"
+		advice = grantAdvice
 	}
 	if advice != "" {
 		text = fmt.Errorf("%w; %s", err, advice)

@@ -127,7 +127,7 @@ func (r *repair) count(c *cobra.Command, f api.Filter, qm string) (err error) {
 	counted, err := r.client.CountMessages(r.e.Ctx, r.Queue, f)
 	r.Mark = counted.Mark
 	r.report = repairReport{Queue: r.Queue, Total: counted.Examined, Selected: counted.Done, DeadLetters: counted.DeadLetters}
-	return withOtherCase(r.e, r.client, r.Queue, err)
+	return withGrantAdvice(withOtherCase(r.e, r.client, r.Queue, err))
 }
 
 func (r *repair) run(participle string) error {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -88,7 +88,7 @@ func backupGroup(e *cli.Env, c node.Config, output string, acceptLoss bool) erro
 	if acceptLoss {
 		skipped = func(err error) { fmt.Fprintln(e.Stderr, "warning: left out", err) }
 	}
-	ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interrupt.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	client, err := c.Connect(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/interrupt"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -55,7 +56,7 @@ func Terminal(ctx context.Context, v *View, interval time.Duration, in, out *os.
 	winch := make(chan os.Signal, 1)
 	signal.Notify(winch, syscall.SIGWINCH)
 	defer signal.Stop(winch)
-	hang, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT)
+	hang, stop := interrupt.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()

@@ -24,39 +24,58 @@ func (b *bulk) logicalMessages() map[qmgr.LogicalMessage][]mqi.Token {
 }
 
 // matchingSegments returns every segment of each logical message of which the filter accepts a segment.
-func (b *bulk) matchingSegments(ctx context.Context) (map[mqi.Token]bool, error) {
-	if b.Filter == (api.Filter{}) {
+func (b *bulk) matchingSegments(ctx context.Context, action bulkAction) (map[mqi.Token]bool, error) {
+	if b.Filter == (api.Filter{}) && !action.delivers {
 		return nil, nil
 	}
 	selected := map[mqi.Token]bool{}
 	for _, segments := range b.logicalMessages() {
-		matches, err := b.acceptsAny(ctx, segments)
+		others, err := b.unmatched(ctx, segments)
 		if err != nil {
 			return nil, err
 		}
+		if len(others) == len(segments) {
+			continue
+		}
 		for _, token := range segments {
-			selected[token] = matches
+			selected[token] = true
+		}
+		for _, token := range others {
+			b.segments.added[token] = true
+		}
+		if err := b.withholdIfRefused(ctx, action, segments); err != nil {
+			return nil, err
 		}
 	}
 	return selected, nil
 }
 
-func (b *bulk) acceptsAny(ctx context.Context, tokens []mqi.Token) (bool, error) {
+// unmatched returns the messages that the filter does not accept.
+func (b *bulk) unmatched(ctx context.Context, tokens []mqi.Token) (others []mqi.Token, err error) {
 	for _, token := range tokens {
-		b.selectToken(token, &b.filter)
-		m, err := b.nextAs(ctx, b.filter.size(), console.Decode)
-		if err != nil && !exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
-			return false, err
+		matches, err := b.matchesFilter(ctx, token, &b.filter)
+		if err != nil {
+			return nil, err
 		}
-		if err == nil && b.filter.accepts(m) {
-			return true, nil
+		if !matches {
+			others = append(others, token)
 		}
 	}
-	return false, nil
+	return others, nil
+}
+
+// matchesFilter reports whether a message is available, and a filter accepts it.
+func (b *bulk) matchesFilter(ctx context.Context, token mqi.Token, f *filter) (bool, error) {
+	b.selectToken(token, f)
+	m, err := b.nextAs(ctx, f.size(), console.Decode)
+	if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+		return false, nil
+	}
+	return err == nil && f.accepts(m), err
 }
 
 // withOtherSegments replaces the first chosen segment of each logical message with all of its segments, and leaves out the later ones.
-func (b *bulk) withOtherSegments(ctx context.Context, chosen []chosenMessage) ([]chosenMessage, error) {
+func (b *bulk) withOtherSegments(ctx context.Context, action bulkAction, chosen []chosenMessage) ([]chosenMessage, error) {
 	if err := b.queue.Sync(); err != nil {
 		return nil, err
 	}
@@ -70,7 +89,7 @@ func (b *bulk) withOtherSegments(ctx context.Context, chosen []chosenMessage) ([
 		return chosen, nil
 	}
 	var whole []chosenMessage
-	added := map[mqi.Token]bool{} // by the first segment
+	selected := map[mqi.Token][]mqi.Token{} // by the first segment
 	for _, one := range chosen {
 		if err := b.choose(one); err != nil {
 			return nil, err
@@ -82,11 +101,20 @@ func (b *bulk) withOtherSegments(ctx context.Context, chosen []chosenMessage) ([
 		switch segments := segmentsOf[b.token]; {
 		case err != nil, segments == nil:
 			whole = append(whole, one)
-		case !added[segments[0]]:
-			added[segments[0]] = true
+		case selected[segments[0]] == nil:
+			selected[segments[0]] = segments
 			for _, token := range segments {
 				whole = append(whole, chosenMessage{segment: &token})
+				b.segments.added[token] = true
 			}
+		}
+		if err == nil {
+			delete(b.segments.added, b.token)
+		}
+	}
+	for _, segments := range selected {
+		if err := b.withholdIfRefused(ctx, action, segments); err != nil {
+			return nil, err
 		}
 	}
 	return whole, nil
