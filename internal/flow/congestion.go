@@ -46,7 +46,7 @@ func (w *worker) put(to mover.Destination, chosen bool, length int, call func() 
 		if !isBlockage(reason) {
 			return err
 		}
-		if w.earlier.isOpen() { // their puts may be what fills the queue
+		if w.hasWaitingUnits() { // their puts may be what fills the queue
 			if err := w.settle(); err != nil {
 				return err
 			}

@@ -127,6 +127,10 @@ func (n *node) replyHTTP(w *worker, a assembly) error {
 
 // holdReply replaces an earlier reply to the same request, as when an error path follows a reply.
 func (w *worker) holdReply(n *node, id mqi.ID, a assembly) error {
+	// A later failure of the earlier messages' commit would send an error status, and leave the retry of this message no request to answer.
+	if err := w.settle(); err != nil {
+		return err
+	}
 	reply, err := httpmsg.NewReply(a.root, a.local, w.writeOptions())
 	if err != nil {
 		return err

@@ -137,7 +137,7 @@ func (s *session) put(queue, manager string, md *mqi.MD, options int32, data []b
 		return err
 	}
 	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
-	od.ObjectName, od.ObjectQMgrName, pmo.Options = queue, manager, options|mqi.MQPMO_SYNC_RESPONSE
+	od.ObjectName, od.ObjectQMgrName, pmo.Options = queue, manager, options|mqi.MQPMO_SYNC_RESPONSE|mqi.MQPMO_RESOLVE_LOCAL_Q
 	err := mover.Failure(s.conn.Put1(s.ctx, &od, md, &pmo, data))
 	if err == nil {
 		s.load.notePut(&pmo, s.engine.qm.Name(), len(data))

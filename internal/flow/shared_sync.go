@@ -58,7 +58,7 @@ func (f *flow) needsEachCommit(n graph.Node) bool {
 // unitLoad is what a unit of work has got and put so far.
 type unitLoad struct {
 	puts, bytes int
-	queues      []string // the local queues that it has put to; a blank name is a topic
+	queues      []string // the local and transmission queues that it has put to; a blank name is a topic
 	urgent      bool     // it must be committed at once
 }
 
@@ -117,6 +117,10 @@ func (u *waitingUnits) add(s *session) error {
 		return err
 	}
 	adopted, err := u.adopt(unit)
+	if err != nil && len(u.units) == 0 { // STOP CONN may have ended the session while it was idle
+		u.session.close()
+		adopted, err = u.adopt(unit)
+	}
 	if err != nil { // STOP CONN has ended one of the two connections
 		u.commitLocked()
 		u.session.close()
@@ -192,8 +196,22 @@ func (u *waitingUnits) takeFailure() (returned int, failure error) {
 	return returned, failure
 }
 
-// settle commits the units that wait. After an error the current message must be backed out, and is not to blame.
+// hasWaitingUnits is waitingUnits.isOpen during a message. The wait for a commit in progress does not count towards MAXTIME.
+func (w *worker) hasWaitingUnits() bool {
+	if w.earlier == nil {
+		return false
+	}
+	defer w.waiting()()
+	return w.earlier.isOpen()
+}
+
+// settle commits the units that wait. That does not count towards MAXTIME. After an error the current message must be backed out, and is
+// not to blame.
 func (w *worker) settle() error {
+	if w.earlier == nil {
+		return nil
+	}
+	defer w.waiting()()
 	err := w.earlier.commit()
 	if err != nil {
 		w.outage = err

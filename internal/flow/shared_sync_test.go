@@ -306,29 +306,49 @@ func TestStopWaitsForSharedCommit(t *testing.T) {
 }
 
 func TestHTTPReplyFollowsSharedCommit(t *testing.T) {
-	scenario(t, "of earlier messages", func(r *rig) {
-		disk := r.watchStore()
-		r.module("COMPUTE", "ASK", `SET OutputRoot.MQMD.CorrelId = InputLocalEnvironment.Destination.HTTP.RequestIdentifier;
+	for _, status := range []int{200, 404} {
+		scenario(t, "with status "+strconv.Itoa(status), func(r *rig) {
+			disk := r.watchStore()
+			r.module("COMPUTE", "ASK", `SET OutputRoot.MQMD.CorrelId = InputLocalEnvironment.Destination.HTTP.RequestIdentifier;
 			SET OutputRoot.MQMD.Persistence = 1; SET OutputRoot.XMLNSC.n = 21;`)
-		r.flow("WEB", "IN HTTPINPUT URLPATH('/a') CLNTWAIT(60); N COMPUTE MODULE(ASK); OUT MQOUTPUT QNAME(F.IN); IN > N > OUT")
-		bodies := r.queueBacklog(20, "IF n = 21 THEN SET OutputRoot = InputRoot; PROPAGATE TO TERMINAL 'out1'; END IF;",
-			"R HTTPREPLY; N.OUT1 > R")
-		answered, awaitReply := make(chan struct{}), r.request("/a", "")
-		go func() {
-			awaitReply(200, "<n>21</n>")
-			close(answered)
-		}()
-		disk.refuse.Store(true)
+			r.flow("WEB", "IN HTTPINPUT URLPATH('/a') CLNTWAIT(60); N COMPUTE MODULE(ASK); OUT MQOUTPUT QNAME(F.IN); IN > N > OUT")
+			bodies := r.queueBacklog(20, `IF n = 21 THEN SET OutputRoot = InputRoot;
+			SET OutputLocalEnvironment.Destination.HTTP.ReplyStatusCode = `+strconv.Itoa(status)+`; PROPAGATE TO TERMINAL 'out1'; END IF;`,
+				"N COMPUTE MODULE(M) CMPMODE(ALL); R HTTPREPLY; N.OUT1 > R")
+			answered, awaitReply := make(chan struct{}), r.request("/a", "")
+			go func() {
+				awaitReply(status, "<n>21</n>")
+				close(answered)
+			}()
+			disk.refuse.Store(true)
+			r.mqsc("START FLOW(F)")
+			r.logged("the commit of several messages has failed")
+			select {
+			case <-answered:
+				r.Error("the client got a reply although the commit failed")
+			default:
+			}
+			r.pass(2)
+			<-answered
+			r.want("O.OUT", append(bodies, "<n>21</n>")...)
+		})
+	}
+}
+
+func TestStopOfTheIdleSecondConnectionFailsNoMessage(t *testing.T) {
+	scenario(t, "after a backlog", func(r *rig) {
+		bodies := r.queueBacklog(20, "")
 		r.mqsc("START FLOW(F)")
-		r.logged("the commit of several messages has failed")
-		select {
-		case <-answered:
-			r.Error("the client got a reply although the commit failed")
-		default:
+		r.want("O.OUT", bodies...)
+		conns := regexp.MustCompile(`\sCONN\((\w+)\)`).FindAllStringSubmatch(r.mqsc("DISPLAY CONN(*) WHERE(APPLTAG EQ F)"), -1)
+		r.mqsc("STOP CONN(" + conns[len(conns)-1][1] + "); ALTER QLOCAL(F.IN) GET(DISABLED)")
+		for _, body := range bodies {
+			r.send("F.IN", body)
 		}
-		r.pass(2)
-		<-answered
-		r.want("O.OUT", append(bodies, "<n>21</n>")...)
+		r.mqsc("ALTER QLOCAL(F.IN) GET(ENABLED)")
+		r.pass(60)
+		r.want("O.OUT", bodies...)
+		r.equal("backouts", r.counters()[2], 0)
 	})
 }
 
