@@ -72,7 +72,7 @@ async function picture(name) {
 
 test('a chart of two days has ticks at round local times, says when the depth began to grow, and breaks at each stop', async () => {
   await see(page, 'p', `The depth began to grow after ${local(GROWS).slice(0, 16)}, from 0, and reached 3000 at ${local(END).slice(0, 16)}.`,
-    `The highest depth was 5000, in the minute before ${local(BURST).slice(0, 16)}.`);
+    `The highest depth was 5000, in the minute before ${local(BURST).slice(0, 19)}.`);
   const labels = await tickLabels();
   assert.ok(labels.length >= 3 && labels.every(label => /^\d\d-\d\d (00|12):00$/.test(label)), String(labels));
   assert.equal(await page.locator(`${DEPTH} polyline`).count(), 3);

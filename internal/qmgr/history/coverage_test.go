@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -185,13 +186,29 @@ func TestBurstBetweenTwoSamplesIsKeptByTheMinuteAndByTheHour(t *testing.T) {
 		r.start(0)
 		time.Sleep(3*sampleInterval + time.Second)
 		r.stop()
-		for _, want := range []string{"The highest depth was 5000, in the minute before 2000-01-01 00:02 UTC. At 2000-01-01 00:03 UTC it was 0.",
-			"It was up to 5000 in the hour before 2000-01-01 00:03 UTC."} {
+		for _, want := range []string{"The highest depth was 5000, in the minute before 2000-01-01 00:02:00 UTC. At 2000-01-01 00:03 UTC it was 0.",
+			"It was up to 5000 in the hour before 2000-01-01 00:03:00 UTC."} {
 			d, err := r.Reader(r.t.Context()).Depths(r.t.Context(), map[string]bool{"Q": true}, Query{})
 			if got := d.Summary(time.UTC); err != nil || !strings.HasSuffix(got, want) {
 				t.Errorf("got %q and %v, want %s", got, err, want)
 			}
 			r.check(os.RemoveAll(fileName(r.dir, minutes, 1)))
+		}
+	})
+}
+
+func TestStopKeepsTheDepthSinceTheLastSample(t *testing.T) {
+	scenario(t, func(r *rig) {
+		var depth atomic.Uint64
+		r.queues = func(_ int, visit func(Activity)) { visit(Activity{Queue: "Q", Depth: depth.Load()}) }
+		r.start(0)
+		time.Sleep(3 * time.Second)
+		depth.Store(500)
+		r.End()
+		r.stop()
+		d, err := r.Reader(r.t.Context()).Depths(r.t.Context(), map[string]bool{"Q": true}, Query{})
+		if got := d.Summary(time.UTC); err != nil || !strings.HasSuffix(got, "it was 500.") {
+			t.Errorf("got %q and %v", got, err)
 		}
 	})
 }

@@ -224,9 +224,10 @@ func isSteady(points []Point, top Point) bool {
 // Summary says in words when the depth began to grow, and how high it was.
 func (d *Depths) Summary(zone *time.Location) string {
 	at := func(p Point) string { return p.Time.In(zone).Format("2006-01-02 15:04 MST") }
+	before := func(p Point) string { return "before " + p.Time.In(zone).Format("2006-01-02 15:04:05 MST") }
 	when := func(p Point) string {
 		if p.Hourly {
-			return "in the hour before " + at(p)
+			return "in the hour " + before(p)
 		}
 		return "at " + at(p)
 	}
@@ -253,7 +254,7 @@ func (d *Depths) Summary(zone *time.Location) string {
 			fmt.Sprintf("The depth %s, from %d, and reached %d %s.", began, g.Began.Depth, g.Reached.Depth, when(g.Reached)))
 	}
 	if peak.Highest > deepest.Depth {
-		sentences = append(sentences, fmt.Sprintf("The highest depth was %d, in the minute before %s.", peak.Highest, at(peak)))
+		sentences = append(sentences, fmt.Sprintf("The highest depth was %d, in the minute %s.", peak.Highest, before(peak)))
 	} else if d.Growth == nil {
 		sentences = append(sentences, fmt.Sprintf("No depth above %d is recorded from %s to %s.", deepest.Depth, at(first), at(last)))
 	}

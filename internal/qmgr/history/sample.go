@@ -56,6 +56,8 @@ type sampler struct {
 	last   *sample
 	totals map[string][2]uint64 // puts and gets at that sample. The map is replaced, never changed
 
+	closing *sample // End sets it before it tells the writer
+
 	// Only the writer uses these.
 	hour       *sample
 	hourQueues map[string]Activity
@@ -104,6 +106,11 @@ func (s *sampler) take(now time.Time) (minute, hour *sample) {
 	s.mu.Lock()
 	s.last, s.totals = minute, totals
 	s.mu.Unlock()
+	return minute, s.addToHour(minute)
+}
+
+// addToHour adds a minute to the present hour, and returns the hour's sample if it has ended.
+func (s *sampler) addToHour(minute *sample) (hour *sample) {
 	if s.hour == nil {
 		s.hour, s.hourQueues = &sample{}, map[string]Activity{}
 	}
@@ -121,7 +128,7 @@ func (s *sampler) take(now time.Time) (minute, hour *sample) {
 	if h.length >= time.Hour.Microseconds() {
 		hour = s.endHour()
 	}
-	return minute, hour
+	return hour
 }
 
 // endHour returns the minutes since the last hour as one sample, or nil if there are none.

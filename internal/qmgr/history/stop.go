@@ -11,10 +11,16 @@ import (
 // A stop does not wait for the history. End begins the last write beside the closing of the store, and Leave follows all other work
 // of the stop. Files that lack their last block by then have a gap, as after a crash.
 
-// End begins the last write, and returns at once. Later entries are still written, without a delay. h may be nil.
+// End samples the queues, and begins the last write without waiting for it. Later entries are still written, without a delay.
+// h may be nil.
 func (h *History) End() {
 	if h != nil {
-		h.endOnce.Do(func() { close(h.ending) })
+		h.endOnce.Do(func() {
+			if isClosed(h.started) {
+				h.sampler.closing = h.sampler.measure(h.opt.Clock.Now(), nil)
+			}
+			close(h.ending)
+		})
 		runtime.Gosched() // the writer gets this thread, because a busy machine can take longer to wake another one than to close the store
 	}
 }
@@ -50,6 +56,10 @@ func (h *History) stopWriter() {
 
 // runAfterEnd is the writer after End.
 func (h *History) runAfterEnd(nextCheck <-chan time.Time) {
+	if minute := h.sampler.closing; minute != nil {
+		h.shares[minutes].addBlock(minute)
+		h.shares[hours].addBlock(h.sampler.addToHour(minute))
+	}
 	h.shares[hours].addBlock(h.sampler.endHour())
 	next := h.write(final)
 	writeLate := func() {
