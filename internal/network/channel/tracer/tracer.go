@@ -84,6 +84,8 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 		hop.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
 		hop.Error = "it has gets disabled, or is at least half full"
+	case od.UnknownDestCount == 0 && s.isFull(hop.Queue):
+		hop.Error = describe(mqi.MQRC_Q_FULL)
 	case showsCopies && od.UnknownDestCount == 0 && hop.Queue == qmgr.PublicationQueue && t.Topic != "":
 		hop = s.receive(t, hop)
 	case showsCopies && od.UnknownDestCount == 0 && len(defs) > 0 && defs[0].Get("GET") == "DISABLED":
@@ -131,6 +133,16 @@ func (s *step) instancesOf(od mqi.OD) []string {
 func (s *step) exceeds(size int, queue string) bool {
 	defs := s.m.Definitions(queue, objdef.ClassQueue)
 	return size > 0 && len(defs) > 0 && size > int(defs[0].Int("MAXMSGL"))
+}
+
+// isFull reports whether a local queue has reached MAXDEPTH.
+func (s *step) isFull(queue string) bool {
+	o := s.m.Lookup(qmgr.ClassQueue, queue)
+	if o == nil || o.Queue == nil {
+		return false
+	}
+	d := o.Def()
+	return d != nil && int64(o.Queue.CurrentDepth()) >= d.Int("MAXDEPTH")
 }
 
 // classOf returns the NPMCLASS of a local queue, and its Hop.Storage. A shared queue keeps nonpersistent messages whatever its
