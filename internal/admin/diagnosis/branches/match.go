@@ -15,6 +15,9 @@ func (r *Request) Selects() bool { return r.Match != "" || r.Application != "" |
 // checked the user's authority only for that.
 func (r *Request) selection() (pubsub.Selection, error) {
 	s := pubsub.Selection{Pattern: cmp.Or(r.Match, r.Prefix()+"#"), Application: r.Application, KeptBy: r.KeptBy}
+	if s.Application != "" {
+		s.Application = pubsub.ApplicationName(s.Application)
+	}
 	switch r.WSchema {
 	case "":
 		s.Characters = !hasLevelWildcard(s.Pattern) && strings.ContainsAny(s.Pattern, "*?")

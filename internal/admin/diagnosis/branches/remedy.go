@@ -63,8 +63,8 @@ func (p *planner) branchRemedies(ctx context.Context, survey *pubsub.Survey) []R
 		left -= first.Retained
 	}
 	if left > 0 && list[0].Label != "" {
-		list = append(list, Remedy{Effect: fmt.Sprintf("This leaves %s in the branch. To select others, give --match a pattern, such as --match %s.",
-			counted(left, "retained publication"), shellWord(survey.Form))})
+		list = append(list, Remedy{Effect: fmt.Sprintf("This leaves %s in the branch. To select others, give --match the pattern of their row.",
+			counted(left, "retained publication"))})
 	}
 	return list
 }
@@ -180,7 +180,7 @@ func (p *planner) deleteAbandoned(row *pubsub.BranchRow, subs []*pubsub.Sub) (r 
 	}
 	if len(r.Commands) == 0 {
 		return Remedy{Effect: "The subscriptions are open, deliver to named queues or have topics below them. " +
-			"Remove those that you no longer need with DELETE SUB."}
+			"Remove those that you no longer need with DELETE SUB, or with PURGE CHANNEL if they belong to the sessions of MQTT clients."}
 	}
 	slices.Sort(r.Commands)
 	what := counted(int64(len(r.Commands)), "durable subscription")

@@ -67,8 +67,9 @@ const wording = (verb, queue, s) => ({
 });
 
 /** @param {Selection} selection */
-const laterMessages = ({ request }) =>
-  'all' in request && h('p', {}, 'Messages that have arrived or been backed out since the count stay on the queue.');
+const laterMessages = ({ request }) => h('p', {}, 'all' in request
+  ? 'Messages that have arrived or been backed out since the count stay on the queue.'
+  : 'If a message is a segment, the other segments of its logical message go with it.');
 
 /**
  * All attempts in one dialog share its messages.
