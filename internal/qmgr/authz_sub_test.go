@@ -81,9 +81,10 @@ func TestSubIdentityAuthority(t *testing.T) {
 		}
 	}
 	const plain = "DEFINE SUB(S) TOPICSTR('open') DEST(A.Q)"
-	for _, s := range []string{plain + " PUBAPPID('bank')", plain + " PUBACCT('05')", "DEFINE SUB(S) LIKE(MODEL) DEST(A.Q)"} {
+	for _, s := range []string{plain + " PUBAPPID('bank')", plain + " PUBACCT('05')", "DEFINE SUB(S) LIKE(MODEL) DEST(A.Q) SUBUSER(' ')"} {
 		try(s, `"missing":"SETID"`)
 	}
+	try("DEFINE SUB(S) LIKE(MODEL) DEST(A.Q)", "ALTUSR") // it inherits another user
 	try(plain+" PUBAPPID(' ') PUBACCT('00')", "")
 	try("ALTER SUB(S) PUBAPPID('bank')", `"object":"A.Q"`)
 	r.grant("QUEUE", "A.Q", "SETID")
