@@ -5,7 +5,7 @@ import "testing"
 func TestNamesAreFoundInAnySpelling(t *testing.T) {
 	for name, want := range map[string]string{
 		"docs/compatibility.md":      "compatibility",
-		"message-loss#discards":      "reference/message-loss#discards",
+		"exceptions#aggregations":    "reference/exceptions#aggregations",
 		"docs/Upgrade.md#Going-Back": "upgrade#going-back",
 	} {
 		if page, found := shipped.Page(name); !found || page.Name != want {

@@ -49,7 +49,7 @@ var Runmqdlq = &cli.Program{
 
 QUEUE defaults to INPUTQ of the rules, then to DEADQ of the queue manager, and then to
 SYSTEM.DEAD.LETTER.QUEUE. It waits for further messages unless the rules begin with WAIT(NO).
-qmgrd help triggering-and-events describes the rules.
+qmgrd help reference/dead-letters describes the rules.
 
 Examples:
   printf 'WAIT(NO)\nREASON(MQRC_Q_FULL) ACTION(RETRY)\n' | runmqdlq DLQ QM1`,
