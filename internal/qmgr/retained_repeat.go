@@ -27,22 +27,35 @@ func (r *Repetitions) track(p *publication, recipients []*pubsub.Sub) {
 	if r == nil || p.opts&mqi.MQPMO_RETAIN == 0 {
 		return
 	}
-	owed := r.byTopic[p.topic]
 	for _, s := range recipients {
-		switch {
-		case !p.arrival.replaced:
-			delete(owed, s)
-		case s.Level > retainedLevel, s.Owner.(*subState).newOnly: // they get no retained publications
-		case owed != nil:
-			owed[s] = true
-		default:
-			owed = map[*pubsub.Sub]bool{s: true}
-			if r.byTopic == nil {
-				r.byTopic = map[string]map[*pubsub.Sub]bool{}
-			}
-			r.byTopic[p.topic] = owed
+		if p.arrival.replaced {
+			r.add(p.topic, s)
+		} else {
+			delete(r.byTopic[p.topic], s)
 		}
 	}
+	if !p.arrival.restores {
+		return
+	}
+	for _, s := range p.m.subs.tree.Match(nil, p.topic) {
+		if s.Type != pubsub.SubProxy && s.Owner.(*subState).existedAt(p.arrival.deliveredUpTo) { // it has had the replay, and no copy now
+			r.add(p.topic, s)
+		}
+	}
+}
+
+// add lists a subscription for a topic, unless it gets no retained publications.
+func (r *Repetitions) add(topic string, s *pubsub.Sub) {
+	if s.Level > retainedLevel || s.Owner.(*subState).newOnly {
+		return
+	}
+	if r.byTopic == nil {
+		r.byTopic = map[string]map[*pubsub.Sub]bool{}
+	}
+	if r.byTopic[topic] == nil {
+		r.byTopic[topic] = map[*pubsub.Sub]bool{}
+	}
+	r.byTopic[topic][s] = true
 }
 
 // RepeatRetained adds a.Repetitions to the connection's unit of work, and empties them. If a queue refuses one, the unit is

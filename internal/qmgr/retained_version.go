@@ -81,7 +81,7 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	in := record.Arrival{Record: *p.record, Replay: p.retained, Persistent: p.persistent(), Own: sent.Origin == p.m.opt.Name}
 	out := record.Receive(held, in)
 	a.superseded, a.afterReplay, a.deliveredUpTo = out.Next == nil, out.AfterReplay, max(a.deliveredUpTo, out.DeliveredUpTo)
-	a.replaced = out.Replaced
+	a.replaced, a.restores = out.Replaced, out.Restores
 	if out.Next == nil {
 		return out.Forward, nil
 	}

@@ -45,6 +45,26 @@ func TestOrderOfRetainedPublications(t *testing.T) {
 		w.equal("subscriber", c.received(), "new", "old", "new")
 		w.allRetain("N/1", "new", "A", "B", "C")
 	})
+	inTree(t, "the current one follows a late one although a restart has removed it", func(w *simulation, a, b, _ *site) {
+		b.subscribe("S", "N/#")
+		w.settle()
+		late := w.intercept("A", "B", func() {
+			a.retain("N/1", "old", nonpersistently)
+			a.retain("N/1", "new", nonpersistently)
+		})
+		b.mqsc(refresh)
+		w.settle()
+		w.equal("the replay", b.received(), "new")
+		w.intercept("A", "B", func() {
+			a.crash()
+			b.crash()
+		})
+		for _, m := range late {
+			w.deliver(m)
+			w.settle()
+		}
+		w.equal("subscriber", b.received(), "old", "new")
+	})
 	inTree(t, "a late one does not return after another origin has published", func(w *simulation, a, b, c *site) {
 		c.subscribe("S", "N/#")
 		w.settle()

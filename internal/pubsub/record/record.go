@@ -80,6 +80,9 @@ type Outcome struct {
 	AfterReplay bool
 	// Replaced says that it is passed on although the publication that is retained here is known to follow it.
 	Replaced bool
+	// Restores says that it follows its own replay, and brings back the body that has been lost since. Replaced publications may have
+	// preceded it, and without the body their subscribers could not get the current value after them.
+	Restores bool
 }
 
 // Receive compares an arrival with the topic's record, which may be nil.
@@ -119,6 +122,7 @@ func Receive(held *Record, in Arrival) Outcome {
 		next.follow(&held.Version)
 	}
 	out.Next, out.Forward = &next, true
+	out.Restores = out.AfterReplay && same && !held.Body && next.Body
 	return out
 }
 
