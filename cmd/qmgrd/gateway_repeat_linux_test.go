@@ -209,6 +209,7 @@ func TestContextsBetweenReleases(t *testing.T) {
 			var loses atomic.Bool
 			var lost atomic.Int32
 			r := newRemoteRigOf(t, programs.server)
+			r.gatewayKeepsConnections = programs.server != "" // otherwise 0.10.0 breaks off some long replies, to any client
 			r.mqsc("DEFINE QLOCAL(Q)")
 			r.addGateway(func(w http.ResponseWriter, req *http.Request) bool {
 				if !loses.Load() || req.URL.Path != piecewise.Path+"send" {

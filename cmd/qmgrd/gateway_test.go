@@ -38,7 +38,7 @@ func (r *remoteRig) addGatewayWith(serve func(w http.ResponseWriter, req *http.R
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: r.https})
-	proxy.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	proxy.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: !r.gatewayKeepsConnections}
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	cert := authtest.NewCA(r.t).Issue("gateway", nil)
 	address, _ := standInServer(r.t.(*testing.T), cert, func(w http.ResponseWriter, req *http.Request) {

@@ -24,6 +24,8 @@ const remotePassword = "s3cret-of-the-remote-tests"
 // remoteRig is QM1 with an HTTPS port behind a link, and a home directory with the context @ops, an administrator.
 // The user monitor is read-only, and stranger has no authority.
 type remoteRig struct {
+	gatewayKeepsConnections bool
+
 	t          testing.TB
 	data, home string
 	https      string

@@ -26,6 +26,8 @@ type adder struct {
 	topics int
 	bytes  int64  // of their nodes and names
 	newest uint32 // its latest origin, or 0 if that is gone
+
+	tookOver bool // it has retained a publication on a topic of another application
 }
 
 type origin struct {
@@ -85,7 +87,16 @@ func (t *Tree) giveTo(n *Node, by string) {
 	t.origins.charge(n.origin, nameLength)
 	if t.applicationOf(n) != before {
 		t.changes++
+		t.origins.adderNamed(by).tookOver = true
 	}
+}
+
+// HasTakenOver reports whether an application may have topics that another one has added.
+func (t *Tree) HasTakenOver(application string) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	a := t.origins.byName[application]
+	return a != nil && a.tookOver
 }
 
 // of returns an origin for an application and a second. The caller must charge a topic to it.

@@ -59,6 +59,7 @@ type Survey struct {
 	Exact bool        `json:"exact"` // false if the tree changed while it was counted
 	Total BranchRow   `json:"total"`
 	Rows  []BranchRow `json:"rows"`
+	Form  string      `json:"-"` // of the longest topic strings in the whole branch
 
 	Topics []string `json:"selectedTopics,omitempty"` // see SurveySelection
 }
@@ -136,6 +137,7 @@ func (t *Tree) survey(ctx context.Context, q SurveyQuery, keep int) *Survey {
 		result.Rows = append(result.Rows, s.row(c))
 	}
 	result.Total = s.row(total)
+	result.Form = result.Total.Pattern
 	result.Total.Topic, result.Total.Branches, result.Total.Pattern = q.Topic, 1, q.Prefix()+"#"
 	return result
 }

@@ -18,7 +18,9 @@ const (
 )
 
 // isRestrictedChannel reports whether the connection is that of a message channel that has only the authority granted to its user.
-func (c *Conn) isRestrictedChannel() bool { return c.opt.Partner != "" && !c.who.Admin && !c.who.NoMCAUser }
+func (c *Conn) isRestrictedChannel() bool {
+	return c.opt.Partner != "" && !c.who.Admin && !c.who.NoMCAUser
+}
 
 // withholdReportData makes the reports of a channel's message carry no data, if the channel's user may not put to its reply queue.
 func (c *Conn) withholdReportData(md *mqi.MD) {

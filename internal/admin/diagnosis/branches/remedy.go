@@ -63,8 +63,12 @@ func (p *planner) branchRemedies(ctx context.Context, survey *pubsub.Survey) []R
 		left -= first.Retained
 	}
 	if left > 0 && list[0].Label != "" {
-		list = append(list, Remedy{Effect: fmt.Sprintf("This leaves %s in the branch. To select others, give --match the pattern of their row.",
-			counted(left, "retained publication"))})
+		pattern := "a pattern, such as --match " + shellWord(survey.Form)
+		if survey.Form == first.Pattern { // it would select what the remedy removes
+			pattern = "the pattern of their row"
+		}
+		list = append(list, Remedy{Effect: fmt.Sprintf("This leaves %s in the branch. To select others, give --match %s.",
+			counted(left, "retained publication"), pattern)})
 	}
 	return list
 }
