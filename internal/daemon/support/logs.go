@@ -100,8 +100,10 @@ func (f *filter) writeErrorLog(w io.Writer, text []byte) error {
 		if m == nil {
 			return nil, false
 		}
+		// The filter's patterns are for the text as it was logged, and the file has a space before its colons.
+		logged, _ := obs.ParseErrorLogEntry(string(record))
 		e, complete := parseInserts(m[3])
-		e["process"], e["time"], e[obs.FieldAMQ], e["message"] = m[1], m[2], m[4], m[5]
+		e["process"], e["time"], e[obs.FieldAMQ], e["message"] = m[1], m[2], m[4], logged.Text
 		if !complete && e["flow"] == nil { // the inserts that would show it to be unsafe may be among the rest
 			e["message"] = withheld
 		}
