@@ -12,6 +12,7 @@ import (
 
 func TestATypedCommandShowsItsConsequencesOnlyAtATerminal(t *testing.T) {
 	s, n := realSession(t)
+	n.MQSC("DEFINE QLOCAL(APP.SECRET)")
 	n.MQSC("SET AUTHREC OBJTYPE(QUEUE) PROFILE('APP.**') PRINCIPAL('bob') AUTHADD(GET,PUT)")
 	screen, terminal, err := pty.Open()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 func (s *situation) describeDecision(t *testing.T, d routing.Decision) string {
-	text := []string{"deliver", "discard", "dead-letter", "retry"}[d.Action]
+	text := []string{"deliver", "discard", "dead-letter", "withhold", "retry"}[d.Action]
 	if d.Reason != 0 && d.Cause != "" {
 		text += " " + strings.TrimPrefix(d.Reason.Name(), "MQRC_")
 	}
@@ -61,6 +61,7 @@ func TestAdmitFromHierarchy(t *testing.T) {
 		{"a former child is served in its epochs", given(from("EX", 14)), "deliver"},
 		{"but not when it acts as a parent", given(from("EX", 14), down), "discard"},
 		{"nobody else delivers an epoch without an owner", given(from("TOP", 4), down), "discard, unowned TOP"},
+		{"a persistent one can be retried", given(from("TOP", 4), down, persistent), "withhold, unowned TOP"},
 		{"but nobody misses a spare copy", given(from("TOP", 4), down, spare), "discard"},
 		{"and only a present relation is worth a note", given(from("OLD", 4), down, replay), "discard"},
 		{"without the stored state all senders count", given(from("X", 30), provisional), "deliver"},

@@ -40,7 +40,7 @@ func TestSlowSubscriberThatHoldsUpOthersIsNamed(t *testing.T) {
 			low.Get("SLOW")
 			time.Sleep(time.Second)
 		}
-		low.WaitTop("SYSTEM.INTER.QMGR.PUBS Held up", "all other subscribers", "full: queue SLOW of subscription 'SLOW' to 'news'}")
+		low.WaitTop("SYSTEM.INTER.QMGR.PUBS Held up", "holds up all others on its topics", "full: queue SLOW of subscription 'SLOW' to 'news'}")
 	})
 }
 
