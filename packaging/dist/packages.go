@@ -64,6 +64,8 @@ func (r *release) sharedContents() ([]files.Content, error) {
 		"packaging/monitoring/dashboard.json": "/usr/share/qmgrd/dashboard.json",
 		"LICENSE":                             docDir + "copyright",
 		"README.md":                           docDir + "README.md",
+		"ARCHITECTURE.md":                     docDir + "ARCHITECTURE.md",
+		"CHANGELOG.md":                        docDir + "CHANGELOG.md",
 	} {
 		contents = append(contents, r.file(filepath.Join(r.source, source), destination, 0o644))
 	}

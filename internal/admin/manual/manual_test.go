@@ -59,6 +59,13 @@ qmgrd help NAME.
 	}
 }
 
+func TestLinkOutsideTheManualSaysWhereThePageIs(t *testing.T) {
+	page, _ := New(fstest.MapFS{"a.md": {Data: []byte("See [the format](format/log.md#records).\n")}}).Page("a")
+	if got, want := page.Text(100), "See the format (source tree or /usr/share/doc/qmgrd: docs/format/log.md).\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestNamesOfPages(t *testing.T) {
 	for name, want := range map[string]string{"Channels": "channels", "reference/channels": "reference/channels", "reasons": "reference/reasons",
 		"QLOCAL": "mqsc/qlocal", "mqsc": "mqsc/index", "manual": Index, "docs/http.md": "http", "channels#nothing": "", "../README": "", "": "",

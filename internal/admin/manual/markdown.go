@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -139,7 +140,7 @@ func (c converter) link(destination string, label []Node) []Node {
 	relative, anchor, hasAnchor := strings.Cut(destination, "#")
 	file, exists := c.resolve(relative)
 	if !exists {
-		return append(label, Node{Text: " (source tree: " + path.Join("docs", path.Dir(c.file), relative) + ")"})
+		return append(label, Node{Text: " (" + whereToFind(path.Join("docs", path.Dir(c.file), relative)) + ")"})
 	}
 	if path.Ext(file) != ".md" {
 		return label
@@ -149,6 +150,14 @@ func (c converter) link(destination string, label []Node) []Node {
 		name += "#" + anchor
 	}
 	return []Node{{Tag: "a", Link: name, Children: label}}
+}
+
+// whereToFind tells a reader where a file of the source tree is. The packages install the documents among those files.
+func whereToFind(file string) string {
+	if strings.HasPrefix(file, "docs/") || slices.Contains([]string{"README.md", "ARCHITECTURE.md", "CHANGELOG.md"}, file) {
+		return "source tree or /usr/share/doc/qmgrd: " + file
+	}
+	return "source tree: " + file
 }
 
 func (c converter) resolve(relative string) (file string, exists bool) {

@@ -1,4 +1,4 @@
-// Package recovery keeps an asynchronous copy of a replicated queue manager in another region (docs/recovery.md).
+// Package recovery keeps an asynchronous copy of a replicated queue manager in another region (docs/copy-in-another-region.md).
 //
 // Each region has a Raft group of package replica, and their leaders are connected. The live one sends its applied entries, and the
 // other commits them again, together with its position. Package history decides the roles. One goroutine, the leader's loop, applies

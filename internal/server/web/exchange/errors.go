@@ -63,7 +63,7 @@ var problems = map[string]problemRow{
 	"MQWB9107E": {http.StatusNotFound, "No resource exists at this path.", "See docs/http.md for the available paths."},
 	"MQWB9109E": {http.StatusUnprocessableEntity, "The message is not text (MQSTR or a JMS TextMessage), so it was left where it is.",
 		"Get it with qmgrd get --json, which supports binary bodies."},
-	"MQWB9140E": {http.StatusConflict, "The roles or the state of the groups do not allow this request. Nothing was changed.", "See docs/recovery.md."},
+	"MQWB9140E": {http.StatusConflict, "The roles or the state of the groups do not allow this request. Nothing was changed.", "See docs/copy-in-another-region.md."},
 	"MQWB9141E": {http.StatusMisdirectedRequest, "The request is meant for another queue manager. Nothing was changed.",
 		"Correct the address, or the routes of the gateway."},
 	"MQWB9110E": {http.StatusNotImplemented, "This version does not support this feature.", "See docs/compatibility.md."},
