@@ -169,7 +169,9 @@ func (ed *editor) define() *attr.Reply {
 	case graph.ClassFlow:
 		ed.dropParts()
 	case graph.ClassNode:
-		d.Set("TRANMODE", graph.Node{Type: command.ParamOf(ed.cmd, "NTYPE")}.Get("TRANMODE"))
+		for _, key := range []string{"TRANMODE", "TIMEOUT"} { // their defaults depend on the type
+			d.Set(key, graph.Node{Type: command.ParamOf(ed.cmd, "NTYPE")}.Get(key))
+		}
 	}
 	if like := command.ParamOf(ed.cmd, "LIKE"); like != "" {
 		template, refusal := ed.request.Find(graph.ClassFlow, like)

@@ -29,6 +29,8 @@ type handle struct {
 	forPut1 bool // it lasts for one MQPUT1
 	first   bool // of the MQSUB that made the queue (Object.making)
 
+	ofHTTPNode bool // see Conn.OpenHTTPRequests
+
 	topic *topicHandle // MQOPEN of a topic; then queue is nil
 	sub   *subHandle   // Hsub; then queue is nil
 

@@ -327,7 +327,7 @@ func (q *Queue) noteClear(by changelog.Actor, count int, whole bool) {
 
 // flowDiscards are the reasons whose object is a flow.
 var flowDiscards = []discard.Reason{discard.FlowFailed, discard.FlowClientGone, discard.FlowNoOutput, discard.FlowUnwired,
-	discard.FlowResolved}
+	discard.FlowResolved, discard.FlowRequestLate}
 
 // noteDiscard records discarded messages that have no entry of their own.
 func (t *tracer) noteDiscard(d *discard.Event, witness history.Witness) {

@@ -68,7 +68,7 @@ func (m *Manager) placeAgain(u *uow, d detour, rec store.Rec) bool {
 	if rc := rt.aim(m, *d.hop); rc != 0 {
 		return false
 	}
-	t := target{rt.res.base.Queue, &rt.res}
+	t := target{q: rt.res.base.Queue, res: &rt.res}
 	if rc := t.admit(d.from, head, len(body), nil); rc != 0 {
 		return false
 	}

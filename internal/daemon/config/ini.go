@@ -59,6 +59,8 @@ type Config struct {
 	ClientCAFile    string // HTTPS: ClientCAFile — the issuers of the certificates that log users in
 	HTTPSAddress    string // HTTPS: Address — the default of --http
 
+	CredentialsDir string // Flows: CredentialsDirectory — has the files that CREDS names
+
 	PasswordSocket       string // Security: the socket of saslauthd
 	PasswordSocketAdmins bool   // Security: it also admits administrators
 
@@ -105,6 +107,8 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.adoptnewmcacheck": wordListKey(func(c *Config) *[]string { return &c.Channels.AdoptCheck }, "ALL QM NAME ADDRESS"),
 	"channels.limitfastbatches": yesNoKey(func(c *Config) *bool { return &c.Channels.LimitFastBatches }),
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
+
+	"flows.credentialsdirectory": func(c *Config, v string) error { c.CredentialsDir = v; return nil },
 
 	"history.enabled": offKey(func(c *Config) *bool { return &c.History.Off }),
 	"history.size":    sizeKey(func(c *Config) *int64 { return &c.History.Size }, 4<<20, 4<<30),

@@ -39,6 +39,9 @@ func (n Node) Get(key string) string {
 	if key == "TRANMODE" && n.isOutput() {
 		return "AUTO"
 	}
+	if key == "TIMEOUT" && n.Type == "HTTPREQ" {
+		return "120"
+	}
 	schema, _ := attr.SchemaOf("FNODE")
 	if a, ok := schema.Lookup(key); ok {
 		return a.Default
@@ -59,7 +62,9 @@ func (n Node) Int(key string) int {
 func (n Node) Serial() bool { return n.Get("ORDMODE") == "QORDER" || n.Yes("BROWSE") }
 
 // IsInput reports whether messages enter the flow at the node.
-func (n Node) IsInput() bool { return n.Type == "MQINPUT" || n.Type == "HTTPINPUT" }
+func (n Node) IsInput() bool {
+	return n.Type == "MQINPUT" || n.Type == "HTTPINPUT" || n.Type == "TIMER"
+}
 
 func (n Node) isOutput() bool { return n.Type == "MQOUTPUT" || n.Type == "MQREPLY" }
 
@@ -100,6 +105,9 @@ var types = map[string]Type{
 	"MQHEADER":   newType("IN", "OUT FAILURE", "", "ADDHDR SETHDR DELHDR"),
 	"RESETCD":    newType("IN", "OUT FAILURE", "", "DOMAIN"),
 	"PUBLISH":    newType("IN", "OUT NOMATCH FAILURE", "", "TOPIC TOPICOBJ"),
+
+	"HTTPREQ": newType("IN", "OUT ERROR FAILURE", "URL", "METHOD TIMEOUT DOMAIN OUTLOC CERTLABL ALLOW CREDS MAXMSGL MAXCALLS REPLYQ FOLDER"),
+	"TIMER":   newType("", "OUT FAILURE CATCH", "", "INTERVAL TRANMODE"),
 }
 
 // TypeOf looks up an NTYPE value. The caller must not change the slices.

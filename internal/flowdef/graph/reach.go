@@ -15,8 +15,10 @@ const (
 // Terminal is an output terminal of a node.
 type Terminal struct{ Node, Name string }
 
-// Sends reports whether a node puts, publishes or replies.
-func (n Node) Sends() bool { return n.isOutput() || n.Type == "PUBLISH" || n.Type == "HTTPREPLY" }
+// Sends reports whether a node puts, publishes, replies or calls a web service.
+func (n Node) Sends() bool {
+	return n.isOutput() || n.Type == "PUBLISH" || n.Type == "HTTPREPLY" || n.Type == "HTTPREQ"
+}
 
 // Reaches returns the reach of every output terminal.
 func (g *Graph) Reaches() map[Terminal]Reach {
@@ -58,7 +60,8 @@ func (t *topology) markUpstream(reaches map[Terminal]Reach, reach Reach, isEnd f
 }
 
 func (n Node) beginsSidePath(terminal string) bool {
-	return terminal == "FAILURE" || terminal == "CATCH" || terminal == "CONTROL" || n.Type == "AGGREPLY" && terminal != "OUT"
+	return terminal == "FAILURE" || terminal == "CATCH" || terminal == "CONTROL" || terminal == "ERROR" ||
+		n.Type == "AGGREPLY" && terminal != "OUT"
 }
 
 // SpareNodes returns the names of the nodes that need a wire, and to which none leads.

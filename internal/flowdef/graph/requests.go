@@ -34,7 +34,7 @@ func (t *topology) nearestOutputs(name string, seen map[string]bool) (outputs []
 			continue
 		}
 		seen[w.From] = true
-		if n := t.nodes[w.From]; n.isOutput() {
+		if n := t.nodes[w.From]; n.sendsRequest() {
 			outputs = append(outputs, n)
 		} else {
 			outputs = append(outputs, t.nearestOutputs(n.Name, seen)...)

@@ -96,8 +96,8 @@ func (t *topology) checkAggregation(found *Findings) {
 	for _, n := range t.Nodes {
 		switch n.Type {
 		case "AGGRREQ":
-			if len(t.upstream(n.Name, "IN", "AGGRCTL", Node.isOutput)) > 0 {
-				found.Warnf("AGGRREQ", n.Name, "a path reaches this node without passing an MQOUTPUT node")
+			if len(t.upstream(n.Name, "IN", "AGGRCTL", Node.sendsRequest)) > 0 {
+				found.Warnf("AGGRREQ", n.Name, "a path reaches this node without passing an MQOUTPUT node, or an HTTPREQ node with REPLYQ")
 			}
 		case "AGGREPLY":
 			t.checkFanIn(found, n)

@@ -86,7 +86,7 @@ func (g *Graph) Validate(o Options) Findings {
 		return found
 	}
 	if !slices.ContainsFunc(g.Nodes, func(n Node) bool { return n.IsInput() || n.Type == "AGGREPLY" }) {
-		found.Errorf("", "flow %s has no MQINPUT, HTTPINPUT or AGGREPLY node", g.Name)
+		found.Errorf("", "flow %s has no MQINPUT, HTTPINPUT, TIMER or AGGREPLY node", g.Name)
 	}
 	for _, n := range g.Nodes {
 		found = append(found, n.Check()...)
@@ -100,6 +100,7 @@ func (g *Graph) Validate(o Options) Findings {
 	for _, w := range g.Wires {
 		t.checkWire(&found, w, o)
 	}
+	t.checkLegWires(&found)
 	t.checkCycles(&found)
 	t.checkAggregation(&found)
 	return found
@@ -116,7 +117,7 @@ func (n Node) Check() Findings {
 	for _, key := range slices.Sorted(maps.Keys(n.Attrs)) {
 		if !slices.Contains(t.Attrs, key) {
 			found.Errorf(n.Name, "%s is not an attribute of NTYPE(%s), which has %s", key, n.Type, strings.Join(t.Attrs, ", "))
-		} else if err := checkValue(key, n.Attrs[key]); err != nil {
+		} else if err := n.checkValue(key); err != nil {
 			found.Errorf(n.Name, "%s: %v", key, err)
 		}
 	}
@@ -126,8 +127,8 @@ func (n Node) Check() Findings {
 	return found
 }
 
-func checkValue(key, value string) error {
-	switch {
+func (n Node) checkValue(key string) error {
+	switch value := n.Attrs[key]; {
 	case key == "TMOLOC" && value != "", key == "MQMDLOC", key == "OUTLOC", key == "RESLOC":
 		_, err := ParseLocation(value)
 		return err
@@ -141,6 +142,8 @@ func checkValue(key, value string) error {
 				return fmt.Errorf("%q is not of the form name=value", item)
 			}
 		}
+	case n.Type == "HTTPREQ":
+		return checkCallValue(n, key)
 	}
 	return nil
 }
@@ -158,7 +161,9 @@ func (n Node) checkComplete(found *Findings) {
 	if n.Yes("COMITGRP") && !n.Yes("LOGORDER") {
 		found.Errorf(n.Name, "COMITGRP(YES) needs LOGORDER(YES)")
 	}
-	if n.Get("REPLYQ") != "" && !n.Yes("REQUEST") {
+	if n.Type == "HTTPREQ" {
+		n.checkCall(found)
+	} else if n.Get("REPLYQ") != "" && !n.Yes("REQUEST") {
 		found.Infof(n.Name, "REPLYQ is used only with REQUEST(YES)")
 	}
 }

@@ -11,4 +11,7 @@ var (
 	FlowClientGone = unexpected("flow_client_gone", "the HTTP request of a reply is no longer waiting",
 		"reply sooner, or let the client wait longer")
 	FlowResolved = expected("flow_resolved", "RESOLVE AGGR deleted stored replies", "use another ACTION")
+
+	FlowRequestLate = unexpected("flow_request_late", "the deadline of its aggregation passed before an HTTP request was sent",
+		"raise MAXCALLS of the HTTPREQ node, or TIMEOUT of the AGGRCTL node")
 )
