@@ -19,10 +19,13 @@ type flatNode struct {
 	inner *instance // of a subflow node, unless its file is missing
 	wires []flatWire
 	name  string // the FNODE name
+
+	isAsync       bool // an HTTPAsyncRequest or HTTPAsyncResponse node
+	copiesHeaders bool // a request node that would forward the headers of a web request
 }
 
 type flatWire struct {
-	from, to string // terminals
+	from, to string // terminals, as the toolkit has saved them
 	target   *flatNode
 }
 
@@ -163,7 +166,7 @@ func (x *inliner) addWire(wire *element, in *instance) {
 		case n.isSubflow():
 			n = x.terminalOf(n, terminal, wire.Position)
 		}
-		return n, terminalName(terminal)
+		return n, terminal
 	}
 	source, from := end("source")
 	target, to := end("target")
@@ -201,7 +204,7 @@ func (x *inliner) wires() []graph.Wire {
 	var follow func(from, terminal string, w flatWire)
 	follow = func(from, terminal string, w flatWire) {
 		if w.target.kind != subflowEnd {
-			wires = append(wires, graph.Wire{From: from, FromTerm: terminal, To: w.target.name, ToTerm: w.to})
+			wires = append(wires, graph.Wire{From: from, FromTerm: terminal, To: w.target.name, ToTerm: terminalName(w.to)})
 			return
 		}
 		for i := 0; i < len(w.target.wires) && x.step(); i++ {
@@ -210,7 +213,7 @@ func (x *inliner) wires() []graph.Wire {
 	}
 	for _, n := range x.nodes {
 		for _, w := range n.wires {
-			follow(n.name, w.from, w)
+			follow(n.name, terminalName(w.from), w)
 		}
 	}
 	return wires

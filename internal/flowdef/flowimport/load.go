@@ -76,6 +76,9 @@ type workspace struct {
 	flowFiles map[*file]*flowFile
 	maps      map[*file]*mapModule
 	mapNames  namer
+	routes    map[routeKey]*routeTable
+	responses responseQueues
+	variables variableNames
 	policies  map[string][]policy // by name
 	compiler  esql.Compiler
 	problems  Problems
@@ -85,6 +88,7 @@ type workspace struct {
 
 func newWorkspace() *workspace {
 	return &workspace{maps: map[*file]*mapModule{}, mapNames: namer{}, policies: map[string][]policy{},
+		routes: map[routeKey]*routeTable{}, responses: newResponseQueues(), variables: newVariableNames(),
 		byPath: map[string]*file{}, projects: map[string]*project{}, flowFiles: map[*file]*flowFile{}}
 }
 

@@ -29,7 +29,7 @@ type mapper struct {
 	at         Position // of the element being translated
 	body       strings.Builder
 	indent     int
-	namespaces []string
+	namespaces namespaces
 	helpers    map[string]bool
 	variables  int
 }
@@ -63,9 +63,7 @@ func (f *Flow) resolveMap(n *flatNode) {
 	if n.props["computeExpression"] = m.name; m.localEnvironment {
 		n.props["computeMode"] = "destinationAndMessage"
 	}
-	if p := f.source.project; p.program != nil && !p.program.Defines(m.name) {
-		p.program = nil
-	}
+	f.source.project.relinkFor(m.name)
 }
 
 // translateMap adds the ESQL of a map to its project.
@@ -74,8 +72,7 @@ func (w *workspace) translateMap(source *file) *mapModule {
 		m := &mapper{at: source.start(), helpers: map[string]bool{}}
 		m.name = "Map_" + w.mapNames.name(strings.ReplaceAll(stem(source.name), ".", "_"))
 		if text := m.module(source); m.problems.Errors() == 0 {
-			generated := w.add(source.name+".esql", []byte(text), false)
-			generated.project, source.project.files = source.project, append(source.project.files, generated)
+			w.addGenerated(source.name+".esql", text, source.project)
 		}
 		w.maps[source] = new(m.mapModule)
 	}
@@ -112,9 +109,7 @@ func (m *mapper) module(source *file) string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "-- Generated from %s by qmgrd flow import.\nCREATE COMPUTE MODULE %s\n", printable(filepath.Base(source.name)), m.name)
-	for i, uri := range m.namespaces {
-		fmt.Fprintf(&b, "  DECLARE ns%d NAMESPACE %s;\n", i+1, quoteText(uri))
-	}
+	m.namespaces.declare(&b)
 	b.WriteString("  CREATE FUNCTION Main() RETURNS BOOLEAN\n  BEGIN\n" + m.body.String() + "    RETURN TRUE;\n  END;\n")
 	for _, name := range slices.Sorted(maps.Keys(m.helpers)) {
 		b.WriteString(helperFunctions[name])

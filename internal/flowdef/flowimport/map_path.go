@@ -38,16 +38,28 @@ var (
 
 func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-func (m *mapper) stepCode(f *schemaField) string {
-	name, isAttribute := strings.CutPrefix(f.name, "@")
+// namespaces are the URIs for which generated ESQL has the constants ns1, ns2 and so on.
+type namespaces []string
+
+func (list namespaces) declare(b *strings.Builder) {
+	for i, uri := range list {
+		fmt.Fprintf(b, "  DECLARE ns%d NAMESPACE %s;\n", i+1, quoteText(uri))
+	}
+}
+
+func (m *mapper) stepCode(f *schemaField) string { return m.namespaces.step(f.namespace, f.name) }
+
+// step returns one element of an ESQL path. The name of an attribute begins with @.
+func (list *namespaces) step(uri, name string) string {
+	name, isAttribute := strings.CutPrefix(name, "@")
 	if !plainName().MatchString(name) {
 		name = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 	}
-	if f.namespace != "" {
-		if !slices.Contains(m.namespaces, f.namespace) {
-			m.namespaces = append(m.namespaces, f.namespace)
+	if uri != "" {
+		if !slices.Contains(*list, uri) {
+			*list = append(*list, uri)
 		}
-		name = fmt.Sprintf("ns%d:%s", 1+slices.Index(m.namespaces, f.namespace), name)
+		name = fmt.Sprintf("ns%d:%s", 1+slices.Index(*list, uri), name)
 	}
 	if isAttribute {
 		return "(XMLNSC.Attribute)" + name

@@ -3,6 +3,7 @@ package flowimport
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -85,6 +86,31 @@ var helperFunctions = map[string]string{
     RETURN COALESCE(joined, '');
   END;
 `,
+	"as-text": `  CREATE FUNCTION AsText(IN field REFERENCE) RETURNS CHARACTER
+  BEGIN
+    DECLARE s CHARACTER COALESCE(CAST(FIELDVALUE(field) AS CHARACTER), '');
+    IF s IN ('TRUE', 'FALSE') THEN -- XPath writes a BOOLEAN in lower case
+      RETURN CASE WHEN FIELDVALUE(field) = LOWER(s) THEN LOWER(s) ELSE s END;
+    END IF;
+    RETURN s;
+  END;
+`,
+	"as-number": `  CREATE FUNCTION AsNumber(IN s CHARACTER) RETURNS DECIMAL
+  BEGIN
+    RETURN CAST(TRIM(CAST(X'090A0D20' AS CHARACTER CCSID 1208) FROM s) AS DECIMAL DEFAULT NULL);
+  END;
+`,
+	"same-text": `  CREATE FUNCTION SameText(IN a CHARACTER, IN b CHARACTER) RETURNS BOOLEAN
+  BEGIN
+    RETURN a = b AND LENGTH(a) = LENGTH(b); -- ESQL ignores trailing blanks
+  END;
+`,
+	"is-element": `  CREATE FUNCTION IsElement(IN field REFERENCE) RETURNS BOOLEAN
+  BEGIN
+    RETURN FIELDNAME(field) <> '' AND FIELDTYPE(field) NOT IN (XMLNSC.Attribute, XMLNSC.NamespaceDecl, XMLNSC.XmlDeclaration,
+      XMLNSC.ProcessingInstruction, XMLNSC.DocumentType);
+  END;
+`,
 }
 
 var (
@@ -94,19 +120,30 @@ var (
 	plainReplacement = lazy.Regexp(`^'[^\\$']*'$`)
 )
 
-// xpathParser reads literals, paths and calls of string functions.
+// xpathParser has what the XPath of maps and that of Route nodes share: tokens, literals and calls of string functions.
 type xpathParser struct {
-	*mapper
-	scope  mapScope
-	tokens []string
-	failed bool
+	tokens  []string
+	helpers map[string]bool // the helperFunctions that the result needs
+	refused string          // the first thing that is not supported
 }
 
-func (m *mapper) xpath(text string, s mapScope) operand {
-	p := &xpathParser{mapper: m, scope: s, tokens: xpathToken().FindAllString(text, maxXPathTokens)}
+func newXPathParser(token *regexp.Regexp, text string, helpers map[string]bool) xpathParser {
+	p := xpathParser{tokens: token.FindAllString(text, maxXPathTokens), helpers: helpers}
 	if len(p.tokens) == maxXPathTokens {
 		p.unsupported("an expression of this length")
 	}
+	return p
+}
+
+// mapParser reads the XPath of a map: literals, paths and calls.
+type mapParser struct {
+	xpathParser
+	mapper *mapper
+	scope  mapScope
+}
+
+func (m *mapper) xpath(text string, s mapScope) operand {
+	p := &mapParser{newXPathParser(xpathToken(), text, m.helpers), m, s}
 	v := p.operand()
 	if len(p.tokens) > 0 {
 		p.unsupported(p.tokens[0])
@@ -114,14 +151,14 @@ func (m *mapper) xpath(text string, s mapScope) operand {
 	if v.field != nil && (v.field.many || v.field.field.scalar == "" && len(v.field.field.children) > 0) {
 		p.unsupported("a list or structure as the result")
 	}
+	if p.refused != "" {
+		m.refuse("%s is not supported in the XPath of a map", p.refused)
+	}
 	return v
 }
 
 func (p *xpathParser) unsupported(what string) operand {
-	if !p.failed {
-		p.refuse("%s is not supported in the XPath of a map", cmp.Or(what, "an incomplete expression"))
-	}
-	p.tokens, p.failed = nil, true
+	p.tokens, p.refused = nil, cmp.Or(p.refused, what, "an incomplete expression")
 	return operand{}
 }
 
@@ -136,27 +173,40 @@ func (p *xpathParser) accept(token string) bool {
 	return len(p.tokens) > 0 && p.tokens[0] == token && p.next() == token
 }
 
-func (p *xpathParser) operand() operand {
-	token := p.next()
-	switch _, notNumber := strconv.Atoi(token); {
-	case notNumber == nil:
-		return operand{code: token, scalar: "INTEGER"}
-	case len(token) > 1 && (token[0] == '\'' || token[0] == '"'):
+// literal translates an integer or a string.
+func literal(token string) (v operand, ok bool) {
+	if _, err := strconv.Atoi(token); err == nil {
+		return operand{code: token, scalar: "INTEGER"}, true
+	}
+	if len(token) > 1 && (token[0] == '\'' || token[0] == '"') {
 		quote := token[:1]
-		return operand{code: quoteText(strings.ReplaceAll(token[1:len(token)-1], quote+quote, quote)), scalar: "CHARACTER"}
+		return operand{code: quoteText(strings.ReplaceAll(token[1:len(token)-1], quote+quote, quote)), scalar: "CHARACTER"}, true
+	}
+	return v, false
+}
+
+// parseArguments reads those of a call, after its opening parenthesis.
+func parseArguments[T any](p *xpathParser, parse func() T) (args []T) {
+	for p.refused == "" && !p.accept(")") {
+		if len(args) > 0 && !p.accept(",") {
+			p.unsupported(p.next())
+		}
+		args = append(args, parse())
+	}
+	return args
+}
+
+func (p *mapParser) operand() operand {
+	token := p.next()
+	switch v, isLiteral := literal(token); {
+	case isLiteral:
+		return v
 	case strings.HasPrefix(token, "$"):
-		return fieldValue(p.locate(token, p.scope.in, p.scope))
+		return fieldValue(p.mapper.locate(token, p.scope.in, p.scope))
 	case !p.accept("("):
 		return p.unsupported(token)
 	}
-	var args []operand
-	for !p.failed && !p.accept(")") {
-		if len(args) > 0 && !p.accept(",") {
-			return p.unsupported(p.next())
-		}
-		args = append(args, p.operand())
-	}
-	return p.call(token, args)
+	return p.call(token, parseArguments(&p.xpathParser, p.operand))
 }
 
 func (p *xpathParser) call(function string, args []operand) operand {

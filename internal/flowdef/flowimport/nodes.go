@@ -19,11 +19,9 @@ var nodeTypes = map[string]string{
 	"AggregateControl": "AGGRCTL", "AggregateRequest": "AGGRREQ", "AggregateReply": "AGGREPLY", "Trace": "TRACE",
 	"TryCatch": "TRYCATCH", "Throw": "THROW", "FlowOrder": "FLOWORD", "Passthru": "PASSTHRU", "Label": "LABEL", "RouteToLabel": "ROUTELBL",
 	"WSInput": "HTTPINPUT", "WSReply": "HTTPREPLY", "HTTPHeader": "HTTPHEADER", "MQHeader": "MQHEADER", "MSLMapping": "COMPUTE",
-	"ResetContentDescriptor": "RESETCD", "Publication": "PUBLISH",
+	"ResetContentDescriptor": "RESETCD", "Publication": "PUBLISH", "Log": "TRACE", "LogRequest": "TRACE",
+	"WSRequest": "HTTPREQ", "HTTPAsyncRequest": "HTTPREQ", "TimeoutNotification": "TIMER",
 }
-
-// paletteNames are the names that the toolkit shows for unsupported nodes, where they differ from those in the file.
-var paletteNames = map[string]string{"WSRequest": "HTTPRequest"}
 
 // rule says which property supplies an attribute, and how its value is translated.
 type rule struct {
@@ -93,6 +91,10 @@ var rules = map[string]rule{
 	"CLNTWAIT": {"timeoutForClient", clientWait},
 	"TOPICOBJ": {"subscriptionPoint", trimmed},
 	"LABEL":    {"labelName", trimmed},
+	"URL":      {"requestURL", trimmed},
+	"METHOD":   {"httpMethod", choice("POST=POST GET=GET PUT=PUT PATCH=PATCH DELETE=DELETE HEAD=HEAD")},
+	"CERTLABL": {"keyAlias", trimmed},
+	"INTERVAL": {"timeoutInterval", number},
 	"RTMODE":   {"mode", choice("routeToLast=LAST routeToFirst=FIRST")},
 }
 
@@ -107,11 +109,21 @@ var harmless = properties{"validateMaster": "none", "connection": "SERVER", "com
 var ignoredBecause = map[string]string{
 	"filePath": "; traces go to errors/flowtrace.log", "validateMaster": "; messages are not validated",
 	"connection": localQueues, "destinationQueueManagerName": localQueues, "queueManagerHostname": localQueues, "policyUrl": localQueues,
-	"faultFormat":    "; faults are JSON",
-	"componentLevel": "; all input nodes share the flow's additional instances",
+	"faultFormat": "; faults are JSON",
+	"protocol":    verifiedTLS, "hostnameChecking": verifiedTLS, "allowedCiphers": verifiedTLS,
+	"followRedirection":   "; a status of 3xx is an error",
+	"httpProxyLocation":   "; the environment of the queue manager chooses the proxy",
+	"retryMechanism":      "; a failed call goes to the Failure terminal at once",
+	"securityProfileName": "; to send credentials, give the node CREDS",
+	"uniqueIdentifier":    "; TimeoutRequest.Identifier is the name of the node",
+	"logLevel":            "; the entry has the level info",
+	"componentLevel":      "; all input nodes share the flow's additional instances",
 }
 
-const localQueues = "; the node uses the queue manager that runs the flow"
+const (
+	localQueues = "; the node uses the queue manager that runs the flow"
+	verifiedTLS = "; HTTPS always uses TLS 1.2 or later, and verifies the server's name"
+)
 
 // choice translates by a list of from=to pairs, ignoring case.
 func choice(pairs string) func(string) (string, error) {

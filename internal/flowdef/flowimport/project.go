@@ -207,6 +207,19 @@ func (p *project) link() *esql.Program {
 	return p.program
 }
 
+// relinkFor makes the next link find a generated module.
+func (p *project) relinkFor(module string) {
+	if p.program != nil && !p.program.Defines(module) {
+		p.program = nil
+	}
+}
+
+// addGenerated adds an ESQL file that the import has written.
+func (w *workspace) addGenerated(name, text string, p *project) {
+	generated := w.add(name, []byte(text), false)
+	generated.project, p.files = p, append(p.files, generated)
+}
+
 // source prepares an ESQL file for linking. id tells apart the files that have the same name.
 func (f *file) source(c *esql.Compiler, id string) *esql.File {
 	return c.File(f.name, id, func() []byte { return []byte(f.text) })

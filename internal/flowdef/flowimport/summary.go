@@ -13,14 +13,17 @@ const maxSummaryCauses = 10
 
 // The causes that name no node type or feature.
 const (
-	unresolved     = "references that cannot be resolved"
-	missingSubflow = "missing subflows"
-	missingModule  = "missing or ambiguous ESQL modules"
-	faultyESQL     = "errors in ESQL"
-	faultyMap      = "missing or unsupported maps"
-	unreadable     = "files that cannot be read"
-	invalidFlow    = "invalid nodes or wires"
-	takenName      = "a URL path or aggregate name that another flow serves"
+	unresolved      = "references that cannot be resolved"
+	missingSubflow  = "missing subflows"
+	missingModule   = "missing or ambiguous ESQL modules"
+	faultyESQL      = "errors in ESQL"
+	faultyMap       = "missing or unsupported maps"
+	faultyRoute     = "unsupported filters of Route nodes"
+	callLocations   = "locations in the tree of HTTPRequest nodes"
+	controlledTimer = "TimeoutNotification nodes in controlled mode"
+	unreadable      = "files that cannot be read"
+	invalidFlow     = "invalid nodes or wires"
+	takenName       = "a URL path or aggregate name that another flow serves"
 )
 
 // exclusiveAttributes are, by node type, those whose value only one running flow can have.

@@ -80,7 +80,11 @@ func importFlows(e *cli.Env, path, dir string) error {
 		fmt.Fprintf(e.Stdout, "Imported flow %s.\n", f.Name)
 	}
 	if len(result.Imported) > 0 {
-		fmt.Fprintf(e.Stdout, "To define and start the flows: runmqsc -f %s QMGR\n", filepath.Join(dir, flowimport.ScriptName))
+		options := "-f " + filepath.Join(dir, flowimport.ScriptName)
+		for _, name := range result.Variables() {
+			options += " --var " + name + "=VALUE"
+		}
+		fmt.Fprintf(e.Stdout, "To define and start the flows: runmqsc %s QMGR\n", options)
 	}
 	fmt.Fprintln(e.Stdout, strings.Join(result.Summary(), "\n"))
 	return err

@@ -3,7 +3,6 @@ package configure
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -68,22 +67,24 @@ func (t *templates) readDeployment(e *cli.Env, qm string, names []string) ([]dif
 			return nil, fmt.Errorf("%s: name the script that has this file in DEFINE ESQL, or its project folder", name)
 		}
 	}
-	if err := t.read(e, slices.DeleteFunc(slices.Clone(names), flowimport.IsProject)); err != nil {
-		return nil, err
-	}
-	scripts, err := t.scriptsFor(e, qm)
-	if err != nil {
-		return nil, err
-	}
-	return readScripts(e, names, func(e *cli.Env, name string, _ int) ([]byte, error) {
-		if i := slices.IndexFunc(scripts, func(s diff.Script) bool { return s.Name == name }); i >= 0 {
-			return scripts[i].Text, nil
+	t.projects = map[string]*flowimport.Result{}
+	for _, name := range names {
+		if _, held := t.held[name]; held || !flowimport.IsProject(name) {
+			continue
 		}
-		return readProject(e, name)
-	})
+		result, err := readProject(e, name)
+		if err != nil {
+			return nil, err
+		}
+		t.projects[name] = result
+	}
+	if err := t.read(e, names); err != nil {
+		return nil, err
+	}
+	return t.scriptsFor(e, qm)
 }
 
-func readProject(e *cli.Env, name string) ([]byte, error) {
+func readProject(e *cli.Env, name string) (*flowimport.Result, error) {
 	result, err := flowimport.Import(name)
 	if err != nil {
 		return nil, err
@@ -92,5 +93,5 @@ func readProject(e *cli.Env, name string) ([]byte, error) {
 		fmt.Fprintln(e.Stdout, "Nothing was changed.")
 		return nil, err
 	}
-	return result.ScriptWithSources()
+	return result, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/flowdef/flowimport"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -75,6 +76,8 @@ type templates struct {
 	names []string
 	texts map[string][]byte
 	held  map[string][]byte // scripts that are no files, such as the sections of a flow's case
+
+	projects map[string]*flowimport.Result // the toolkit projects among the files of a deployment
 }
 
 func variableFlags(c *cobra.Command, f *variables.Flags) {
@@ -89,6 +92,9 @@ func (t *templates) read(e *cli.Env, names []string) error {
 	files, err := readScripts(e, names, func(e *cli.Env, name string, room int) ([]byte, error) {
 		if text, held := t.held[name]; held {
 			return text, nil
+		}
+		if project := t.projects[name]; project != nil {
+			return []byte(project.Script()), nil
 		}
 		return readFile(e, name, room)
 	})
@@ -132,6 +138,9 @@ func (t *templates) scriptsFor(e *cli.Env, qm string) ([]diff.Script, error) {
 		own = c.Vars
 	}
 	return readScripts(e, t.names, func(e *cli.Env, name string, room int) ([]byte, error) {
+		if project := t.projects[name]; project != nil {
+			return project.ScriptWithSources(t.vars.With(own))
+		}
 		return withSources(e, mqsc.Substitute(bytes.NewReader(t.texts[name]), t.vars.With(own)), name, room)
 	})
 }
