@@ -16,6 +16,8 @@ func (e *Engine) sourceOfNode(n graph.Node) string {
 		return "queue " + e.baseQueue(n.Get("QNAME"))
 	case "HTTPINPUT":
 		return "URLPATH(" + n.Get("URLPATH") + ")"
+	case "TIMER":
+		return "timer " + n.Name
 	case "AGGREPLY":
 		return "AGGRNAME(" + n.Get("AGGRNAME") + ")"
 	}
@@ -141,7 +143,7 @@ func (d *deployment) checkAutostart() error {
 	for _, f := range d.after {
 		runs[f.graph.Name] = true
 		for _, n := range f.graph.Nodes {
-			if source := d.scratch.sourceOfNode(n); source != "" && !n.Yes("BROWSE") {
+			if source := d.scratch.sourceOfNode(n); source != "" && !n.Yes("BROWSE") && n.Type != "TIMER" {
 				owners[source] = f
 			}
 		}

@@ -63,13 +63,7 @@ func (in *httpInput) process(w *worker, c *call, terminal string) {
 	w.setBusy()
 	defer w.finish()
 	w.uncounted++
-	err := in.route(w, c, terminal)
-	if err == nil {
-		err = w.accountGot()
-	}
-	if err == nil {
-		err = w.commit()
-	}
+	err := w.complete(in.route(w, c, terminal))
 	if err == nil {
 		return
 	}
@@ -88,14 +82,30 @@ func (in *httpInput) route(w *worker, c *call, terminal string) error {
 		return err
 	}
 	w.request, w.traceContext = c.ID, c.TraceContext()
-	a := assembly{root, local, esql.NewRoot()}
-	if _, err = w.track(a); err == nil {
+	return w.routeOnce(n, terminal, assembly{root, local, esql.NewRoot()})
+}
+
+// routeOnce runs the paths of an input that no queue would bring back. An error goes to CATCH, and after a backout to FAILURE.
+func (w *worker) routeOnce(n *node, terminal string, a assembly) error {
+	_, err := w.track(a)
+	if err == nil {
 		err = w.catch(n, "CATCH", a, w.propagate(n, terminal, a))
 	}
 	if err != nil && n.wired("FAILURE") && w.aborted() == nil {
 		w.backout(err)
 	}
 	return w.catch(n, "FAILURE", a, err)
+}
+
+// complete commits the work of routeOnce, unless that has failed. After an error the caller must back out.
+func (w *worker) complete(err error) error {
+	if err == nil {
+		err = w.accountGot()
+	}
+	if err == nil {
+		err = w.commit()
+	}
+	return err
 }
 
 // pendingReply is sent when its unit of work ends.

@@ -78,6 +78,10 @@ func (o *output) handle(w *worker, a assembly) error {
 
 // outgoing builds a message to put. Unless the tree says otherwise, it is persistent if the input was.
 func (w *worker) outgoing(root *esql.Node) (message.Message, error) {
+	if root == w.tick { // it has neither an MQMD nor a body, which would be a mistake in any other tree
+		root = root.Clone()
+		message.AddPart(root, "MQMD")
+	}
 	m, err := message.Serialize(root, w.writeOptions())
 	if m.MD.Persistence == mqi.MQPER_PERSISTENCE_AS_Q_DEF && w.persistent && message.Find(root, "MQMD", "Persistence") == nil {
 		m.MD.Persistence = mqi.MQPER_PERSISTENT

@@ -120,7 +120,7 @@ func (f *flow) currentWarnings() []string {
 
 func (f *flow) inputThreads() (n int64) {
 	if f.active() {
-		n = int64(len(f.httpInputs) * (1 + f.graph.Instances))
+		n = int64(len(f.httpInputs)*(1+f.graph.Instances) + len(f.timers))
 	}
 	for _, in := range f.inputs {
 		n += in.threads.Load()
@@ -136,6 +136,8 @@ func (f *flow) maxThreads() (n int) {
 			n, pool = n+1, f.graph.Instances
 		case "HTTPINPUT":
 			n += 1 + f.graph.Instances
+		case "TIMER":
+			n++
 		}
 	}
 	return n + pool

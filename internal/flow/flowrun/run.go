@@ -37,6 +37,9 @@ const (
 	user           = "mqm"
 )
 
+// ErrNoInput is the error of a run that has neither an input nor a TIMER node.
+var ErrNoInput = errors.New("there is no input; add --put QUEUE=FILE, --replay or --post")
+
 // Steps says how much of the account a run gives.
 type Steps int
 
@@ -123,6 +126,9 @@ func RunInBubble(spec Spec) *Result {
 		return &Result{Err: err}
 	}
 	err := r.define()
+	if err == nil {
+		err = r.checkInputs()
+	}
 	if err == nil {
 		r.observeQueues()
 		r.scheduleInputs()
@@ -229,8 +235,12 @@ func (r *runner) nextTurn() func() error {
 		r.invocations++
 	}
 	if r.invocations > maxInvocations {
+		advice := "does a flow feed itself?"
+		if r.For > 0 && r.hasTimerLocked() {
+			advice = "shorten --for, or raise the INTERVAL of the TIMER nodes"
+		}
 		return func() error {
-			return fmt.Errorf("the flows have processed %d messages, and %s has another; does a flow feed itself?", maxInvocations, t.name)
+			return fmt.Errorf("the flows have processed %d messages, and %s has another; %s", maxInvocations, t.name, advice)
 		}
 	}
 	r.turns, r.turnStart = slices.Delete(r.turns, i, i+1), len(r.list)
@@ -238,6 +248,23 @@ func (r *runner) nextTurn() func() error {
 		close(t.run)
 		return nil
 	}
+}
+
+func (r *runner) hasTimerLocked() bool {
+	return slices.ContainsFunc(r.threads, func(t *thread) bool { return t.isTimer })
+}
+
+// checkInputs fails if nothing would happen. It notes how often the TIMER nodes fire.
+func (r *runner) checkInputs() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch hasTimer := r.hasTimerLocked(); {
+	case !hasTimer && len(r.Inputs) == 0:
+		return ErrNoInput
+	case hasTimer && r.For == 0:
+		r.Notes = append(r.Notes, "Each TIMER node fires once. To see its later runs, add --for.")
+	}
+	return nil
 }
 
 // awaitTurn blocks until the loop chooses the caller, or the run ends.
@@ -279,14 +306,23 @@ func (r *runner) fail(err error) {
 }
 
 // conclude reports what is still open at the end of the time. It is an error if a flow is in the middle of a message, unless that is
-// a result which waits for its queue.
+// a result which waits for its queue, or the run of a TIMER node that Spec.For has cut off.
 func (r *runner) conclude() (err error) {
 	reaches := r.engine.Reaches()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Coverage = r.coverageOf(reaches)
 	for _, reach := range reaches {
-		busy := slices.ContainsFunc(r.threads, func(t *thread) bool { return t.busy && t.flow == reach.Flow })
+		busy := false
+		for _, t := range r.threads {
+			switch {
+			case !t.busy || t.flow != reach.Flow:
+			case t.isTimer && r.For > 0:
+				r.addLocked(&entry{atEnd: true, head: t.flow + " " + t.owner + " has not finished its last run"})
+			default:
+				busy = true
+			}
+		}
 		if reach.Blocked {
 			r.addLocked(&entry{atEnd: true, head: "flow " + reach.Flow + " still waits to put a result"})
 		} else if busy {

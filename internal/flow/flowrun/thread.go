@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -14,6 +15,8 @@ type thread struct {
 	*runner
 	flow, owner string
 	busy        bool
+	isTimer     bool // its owner is a TIMER node
+	hasRun      bool
 	lines       map[esql.Line]int64 // how often it has run each
 	account
 }
@@ -21,15 +24,24 @@ type thread struct {
 // Watch implements flow.Spy.
 func (r *runner) Watch(flow, owner string) flow.Watcher {
 	t := &thread{runner: r, flow: flow, owner: owner, lines: map[esql.Line]int64{}}
+	def := r.qm.Definitions(graph.Key(flow, owner), graph.ClassNode)[0]
+	t.isTimer = def.Get("NTYPE") == "TIMER"
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.threads = append(r.threads, t)
 	return t
 }
 
+// Begin lets a TIMER node fire only before the end of Spec.For, or only once without that, because the run would otherwise never end.
 func (t *thread) Begin() {
+	if t.isTimer && t.hasRun && t.clock.elapsed() >= t.For {
+		<-t.ctx.Done()
+	}
 	t.awaitTurn(t.flow+" "+t.owner, true)
-	t.busy, t.account = true, account{frames: []*frame{{node: t.owner}}}
+	t.busy, t.hasRun, t.account = true, true, account{frames: []*frame{{node: t.owner}}}
+	if t.isTimer {
+		t.add(&entry{head: t.flow + " " + t.owner + " fires"})
+	}
 }
 
 func (t *thread) Resume() { t.awaitTurn(t.flow+" "+t.owner, false) }

@@ -27,8 +27,11 @@ type Node struct {
 	Aggregate   string `json:"aggrname"`
 	Folder      string `json:"folder"`
 	Label       string `json:"label"`
+	URL         string `json:"url"`
+	Interval    int64  `json:"interval"`
 	Messages    int64  `json:"msgs"`
 	Exceptions  int64  `json:"excs"`
+	CallErrors  int64  `json:"callerrs"` // of an HTTPREQ node
 
 	Aggregations *Aggregations `json:"-"` // of an AGGREPLY node
 }
@@ -75,7 +78,8 @@ func Load(display Display, name string) (*Flow, error) {
 		byName[n.Name] = n
 	}
 	for i, n := range f.Nodes {
-		f.Nodes[i].Messages, f.Nodes[i].Exceptions = byName[n.Name].Messages, byName[n.Name].Exceptions
+		counted := byName[n.Name]
+		f.Nodes[i].Messages, f.Nodes[i].Exceptions, f.Nodes[i].CallErrors = counted.Messages, counted.Exceptions, counted.CallErrors
 		if n.Type == "AGGREPLY" && err == nil {
 			f.Nodes[i].Aggregations = loadAggregations(display, n.Aggregate)
 		}

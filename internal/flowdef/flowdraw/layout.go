@@ -91,7 +91,7 @@ func topological(nodes []*box) []*box {
 	}
 	for _, inputsOnly := range []bool{true, false} {
 		for _, b := range slices.Backward(nodes) {
-			if !inputsOnly || b.node.Type == "MQINPUT" {
+			if !inputsOnly || slices.Contains([]string{"MQINPUT", "HTTPINPUT", "TIMER"}, b.node.Type) {
 				visit(b)
 			}
 		}

@@ -40,7 +40,7 @@ func (f *Flow) SVG(t Theme) []byte {
 
 func (t Theme) writeWire(b *bytes.Buffer, r *route, x, y int) {
 	color := t.wire
-	if r.FromTerminal == "FAILURE" || r.FromTerminal == "CATCH" {
+	if r.FromTerminal == "FAILURE" || r.FromTerminal == "CATCH" || r.FromTerminal == "ERROR" {
 		color = t.failure
 	}
 	fmt.Fprintf(b, `<g class="wire" fill="%s"><title>%s</title>`+"\n", color,
@@ -65,10 +65,11 @@ func (t Theme) writeWire(b *bytes.Buffer, r *route, x, y int) {
 
 func (t Theme) writeNode(b *bytes.Buffer, at *box) {
 	n, x := at.node, at.x()
-	detail := cmp.Or(n.Queue, n.Module, n.Aggregate, n.Folder, n.Label)
-	stroke, counts := t.wire, count(n.Messages, "message")
+	detail, stroke, counts := n.detail(), t.wire, count(n.Messages, "message")
 	if n.Exceptions > 0 {
 		stroke, counts = t.failure, counts+", "+count(n.Exceptions, "error")
+	} else if n.CallErrors > 0 {
+		stroke, counts = t.failure, counts+fmt.Sprintf(", %d failed", n.CallErrors)
 	}
 	fmt.Fprintf(b, `<g class="node" data-node="%s"><title>%s</title>`+"\n", escape(n.Name),
 		escape(strings.TrimSpace(n.Name+"\n"+detail+"\n"+n.Description)))
@@ -85,6 +86,19 @@ func (t Theme) writeNode(b *bytes.Buffer, at *box) {
 		}
 	}
 	b.WriteString("</g>\n")
+}
+
+// detail is the attribute that says most about a node. A URL loses its scheme, and its query, which may hold a key.
+func (n *Node) detail() string {
+	switch n.Type {
+	case "TIMER":
+		return "every " + count(n.Interval, "second")
+	case "HTTPREQ":
+		_, address, _ := strings.Cut(n.URL, "://")
+		address, _, _ = strings.Cut(address, "?")
+		return address
+	}
+	return cmp.Or(n.Queue, n.Module, n.Aggregate, n.Folder, n.Label)
 }
 
 func (t Theme) fill(nodeType string) string {

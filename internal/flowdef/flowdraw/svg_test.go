@@ -10,7 +10,8 @@ import (
 )
 
 func TestSVGShowsCountsAndEscapesText(t *testing.T) {
-	f := Flow{Name: "<F>", Nodes: []Node{{Name: `"A"`, Folder: "<b>&", Description: "\x00", Messages: 7, Exceptions: 1}, {Name: "B"}},
+	f := Flow{Name: "<F>", Nodes: []Node{{Name: `"A"`, Folder: "<b>&", Description: "\x00", Messages: 7, Exceptions: 1}, {Name: "B"},
+		{Name: "C", Type: "HTTPREQ", URL: "https://a.example/{id}?key=x", Messages: 3, CallErrors: 2}, {Name: "D", Type: "TIMER", Interval: 60}},
 		Wires: []Wire{{From: `"A"`, FromTerminal: "OUT", To: "B", Messages: 6}}}
 	var image struct {
 		Texts []string `xml:"g>text"`
@@ -18,7 +19,7 @@ func TestSVGShowsCountsAndEscapesText(t *testing.T) {
 	if err := xml.Unmarshal(f.SVG(Light), &image); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`"A"`, "<b>&", "7 messages, 1 error", "OUT 6"} {
+	for _, want := range []string{`"A"`, "<b>&", "7 messages, 1 error", "OUT 6", "a.example/{id}", "3 messages, 2 failed", "every 60 seconds"} {
 		if !slices.Contains(image.Texts, want) {
 			t.Errorf("no %q in %q", want, image.Texts)
 		}

@@ -123,6 +123,9 @@ func (r *flowRun) print(steps flowrun.Steps, save string) error {
 	}
 	spec.Steps = steps
 	result := flowrun.Run(spec)
+	if errors.Is(result.Err, flowrun.ErrNoInput) {
+		return result.Err
+	}
 	for _, note := range result.Notes {
 		fmt.Fprintln(r.env.Stderr, textfile.Escape(note))
 	}

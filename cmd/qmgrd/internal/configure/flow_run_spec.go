@@ -109,11 +109,12 @@ func (r *flowRun) spec() (spec flowrun.Spec, err error) {
 			return spec, fmt.Errorf("--%s %s: %w", o.name, o.value, err)
 		}
 	}
-	if len(spec.Inputs) == 0 {
-		return spec, errors.New("there is no input; add --put QUEUE=FILE, --replay or --post")
+	var first []byte
+	if len(spec.Inputs) > 0 {
+		first = spec.Inputs[0].Body
 	}
 	spec.Now = cmp.Or(spec.Now, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
-	if spec.Scripts, err = r.scripts(spec.Inputs[0].Body); err != nil {
+	if spec.Scripts, err = r.scripts(first); err != nil {
 		return spec, err
 	}
 	for name := range r.sections {

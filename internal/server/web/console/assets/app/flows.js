@@ -14,6 +14,18 @@ import { link, stack, statusBadge, table } from './widgets.js';
 /** @param {string} heading @param {string} key @returns {import('./widgets.js').Column<Row>} */
 const counter = (heading, key) => [heading, row => number(Number(row[key] || 0)), 'number'];
 
+/** @param {Row} node */
+const isCall = node => node.ntype === 'HTTPREQ';
+
+/** @param {string} heading @param {string} key @returns {import('./widgets.js').Column<Row>} */
+const callCounter = (heading, key) => [heading, node => (isCall(node) ? number(Number(node[key] || 0)) : ''), 'number'];
+
+/** @type {import('./widgets.js').Column<Row>[]} */
+const callColumns = [
+  callCounter('Calls', 'calls'), callCounter('Failed calls', 'callerrs'), callCounter('Waiting', 'waiting'),
+  ['Last error', node => node.lasterr ?? ''],
+];
+
 /** @param {Row[]} flows */
 const flowTable = flows => table('Flows', flows, [
   ['Flow', f => link('flow', { name: f.flow }, f.flow)],
@@ -79,6 +91,7 @@ export function flowView(view) {
       update(list, table('Nodes', nodes, [
         ['Node', n => n.fnode], ['Type', n => n.ntype],
         counter('Messages', 'msgs'), counter('Exceptions', 'excs'), counter('Average µs', 'avgusec'),
+        ...(nodes.some(isCall) ? callColumns : []),
       ], 'No nodes.'));
     };
   });
