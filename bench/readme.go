@@ -83,10 +83,11 @@ func headlineTable(page string) (string, error) {
 		rows.String(), strings.Join(slices.Compact(runs), ", and "), whereSlower(peerRows(page))), nil
 }
 
-// whereSlower says in one sentence where another product is faster. Work that a peer does in one step has no rate, and so no ratio.
+// whereSlower says where another product is faster, and then where the gap is largest. Work that a peer does in one step has no
+// rate, and so no ratio.
 func whereSlower(all []peerRow) string {
 	var works []string
-	var oneStep, worst string
+	var largestGap string
 	lowest := 1.0
 	for _, c := range all {
 		ratio, err := strconv.ParseFloat(strings.TrimPrefix(c.ratio, "under "), 64)
@@ -96,20 +97,20 @@ func whereSlower(all []peerRow) string {
 		work := workPhrase(c.work)
 		switch {
 		case c.theirs == atOnce:
-			oneStep = fmt.Sprintf(",\napart from %s, which %s does in one step", work, c.peer)
-			continue
+			work += fmt.Sprintf(" (which %s does in one step)", c.peer)
 		case ratio < lowest:
-			lowest, worst = ratio, fmt.Sprintf("%s, beside %s in %s", c.ratio, c.peer, work)
+			lowest = ratio
+			largestGap = fmt.Sprintf("\nAmong the measured rates, the largest gap is in %s, where qmgrd has %s times the speed of %s.",
+				work, c.ratio, c.peer)
 		}
 		if !slices.Contains(works, work) {
 			works = append(works, work)
 		}
 	}
 	if len(works) == 0 {
-		return "No peer is faster in [the full results](docs/bench.md)" + oneStep + "."
+		return "No peer is faster in [the full results](docs/bench.md)."
 	}
-	return fmt.Sprintf("A peer is faster at %s;\nthe worst ratio in [the full results](docs/bench.md) is %s%s.",
-		sentenceList(works), worst, oneStep)
+	return fmt.Sprintf("In [the full results](docs/bench.md), a peer is faster at\n%s.%s", sentenceList(works), largestGap)
 }
 
 func workPhrase(row string) string {

@@ -103,9 +103,9 @@ func TestReadmeNamesWhereAnotherProductIsFaster(t *testing.T) {
 | new work | Mosquitto | 10 (9–11) | 40 (39–41) | 0.25 |
 | retained on disk: clear | NATS | 10 (9–11) | at once | under 0.01 |
 `
-	const want = `A peer is faster at streaming and "new work";
-the worst ratio in [the full results](docs/bench.md) is 0.25, beside Mosquitto in "new work",
-apart from clearing retained topics, which NATS does in one step.`
+	const want = `In [the full results](docs/bench.md), a peer is faster at
+streaming, "new work" and clearing retained topics (which NATS does in one step).
+Among the measured rates, the largest gap is in "new work", where qmgrd has 0.25 times the speed of Mosquitto.`
 	if got := whereSlower(peerRows(page)); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
