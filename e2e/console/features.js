@@ -240,8 +240,8 @@ test('the whole network shows a fault beyond a partner, by keyboard and in the d
   await tabTo('button:text-is("Ask again")');
   await enter();
   await see(page, '[aria-label="Queue managers"] tr', 'parent of SHOP', 'problem', 'DEPOT: HUB.DEPOT', '2 waiting, oldest');
-  await see(page, '[aria-label="Findings of HUB"] .finding', 'No consumer', MARKUP);
-  await see(page, '[aria-label="Findings of HUB"] .finding:has([aria-label=Effects] :text("queue DEPOT"))', 'Stopped', 'channel HUB.DEPOT');
+  await see(page, '[aria-label="Problems of HUB"] .finding', 'No consumer', MARKUP);
+  await see(page, '[aria-label="Problems of HUB"] .finding:has([aria-label=Effects] :text("queue DEPOT"))', 'Stopped', 'channel HUB.DEPOT');
   await see(page, '.whole-network .state-unknown', 'DEPOT', 'channel HUB.DEPOT is STOPPED');
   await see(page, '.whole-network .bad', 'STOPPED · 2');
   assert.equal(await page.locator('#injected').count(), 0);

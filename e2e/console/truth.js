@@ -209,7 +209,7 @@ test('a finding about a stopped channel has Start beside it', async () => {
   await visit('overview');
   await see(page, '[aria-label="Needs attention"] tr:has(button:text-is("Start channel"))', 'SHOP.HUB');
   await visit('network');
-  await page.click('[aria-label="Findings of SHOP"] .finding:has-text("SHOP.HUB") button:text-is("Start channel")');
+  await page.click('[aria-label="Problems of SHOP"] .finding:has-text("SHOP.HUB") button:text-is("Start channel")');
   await see(page, 'dialog', "START CHANNEL('SHOP.HUB')");
 });
 

@@ -33,7 +33,7 @@ func howManyDead(m *qmgr.Manager, q *qmgr.QueueMetrics) string {
 	if q.Name == strings.TrimSpace(m.QmgrDef().Get("DEADQ")) {
 		return fmt.Sprintf("depth %d of %d", q.Depth, q.Max)
 	}
-	return fmt.Sprintf("%d on the last resort, which has limited room", q.Depth)
+	return fmt.Sprintf("depth %d, with limited room because it is not the DEADQ", q.Depth)
 }
 
 // whyDead names the reasons and destinations that are most common in a sample of a queue's dead letters.

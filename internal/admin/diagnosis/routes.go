@@ -85,7 +85,7 @@ func whyPublicationsWait(m *qmgr.Manager, admin bool) string {
 		return "publications from or for other queue managers wait for memory"
 	}
 	if blockers == nil {
-		return "publications from or for other queue managers wait, and no subscriber's queue is full; see the other findings and qmgrd log"
+		return "publications from or for other queue managers wait, and no subscriber's queue is full; see the other problems and qmgrd log"
 	}
 	return "publications from or for other queue managers wait; a subscriber's full queue holds up all others on its topics; " +
 		"full or nearly full: " + Some(blockers)

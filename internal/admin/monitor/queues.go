@@ -44,7 +44,8 @@ func (s *scrape) writeQueues(selected Selection) {
 			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeLong) }},
 	})
 	writeFamilies(s, dead, labels, []metric[queue]{
-		{"qmgrd_dead_letter_messages", gauge, "Messages on DEADQ and on the last resort.", func(q *queue) int64 { return int64(q.Depth) }},
+		{"qmgrd_dead_letter_messages", gauge, "Messages on DEADQ and on SYSTEM.DEAD.LETTER.QUEUE.",
+			func(q *queue) int64 { return int64(q.Depth) }},
 	})
 }
 

@@ -24,7 +24,7 @@ var networkNotices = map[string]Notice{
 		"Start the channels to and from the queue managers that the entry names, or raise the limit that it names."},
 	"AMQ5831": {"A restored or re-created queue manager no longer awaits any neighbor.",
 		"If AMQ5832W has named silent neighbors, start their channels before the publishers. Otherwise no action is needed."},
-	"AMQ5832": {"A recovering queue manager has stopped holding publications, although some queue managers have not reported.",
+	"AMQ5832": {"A restored or re-created queue manager no longer pauses publications, although some partners have not reported.",
 		"Start their channels, then retry any dead letters with runmqdlq."},
 	"AMQ5833": {"A proxy subscription was deleted, and is requested again.",
 		"To remove it for good, delete the subscriptions on the other queue managers."},

@@ -22,7 +22,7 @@ const copyGrowth = 64
 
 var (
 	// errHeld makes a publication wait on the publication queue. It stops that queue's reader until awaitEndOfHold returns.
-	errHeld   = errors.New("publications are held during a recovery")
+	errHeld   = errors.New("publications are paused during a resynchronization")
 	errNoRoom = fmt.Errorf("%w: a transmission queue has no room", errHeld)
 )
 

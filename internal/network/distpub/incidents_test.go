@@ -96,7 +96,7 @@ func TestRestoredHubReportsAForgottenChildWhenItCalls(t *testing.T) {
 				defineRoute()
 				testnet.ResetChannels(b.Node, hub.Node)
 				hub.waitProxies("N/B")
-				hub.wantIncident(missed, "B is a neighbor that this queue manager had forgotten", restored, time.Now())
+				hub.wantIncident(missed, "B is a neighbor that was missing from the restored", restored, time.Now())
 				a.publish("N/B", "x")
 				b.expect("LQ", "x")
 				reportsNothing(a, b)
@@ -172,7 +172,7 @@ func TestRecreatedHubReportsEachChildIfItHasPublished(t *testing.T) {
 					return
 				}
 				hub.WaitLog(missed, "A is a neighbor")
-				hub.wantIncident(missed, "B is a neighbor that this queue manager had forgotten", created, time.Now())
+				hub.wantIncident(missed, "B is a neighbor that was missing from the restored", created, time.Now())
 			})
 		})
 	}

@@ -34,15 +34,15 @@ func (e *Engine) logRecovery(n recovery.Note) {
 	case recovery.NoteReleased:
 		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(n.Peers, nil))
 	case recovery.NoteUnreported:
-		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. "+
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer paused, although %.500s has not reported. "+
 			"Each gets spare copies until it reports. %s", describePeers(n.Peers), channelRemedy)
 	case recovery.NoteUnknown:
-		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held. These may be forgotten neighbors, "+
-			"whose subscribers now miss publications: %.500s", describePeers(n.Peers))
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer paused. These may be neighbors that joined "+
+			"since the backup, whose subscribers now miss publications: %.500s", describePeers(n.Peers))
 	case recovery.NoteNoRoom:
 		e.log.logf(zerolog.WarnLevel, msgRecovering, n.Refusal.QMgr, "this queue manager %s", describeRefusal(n.Refusal))
 	case recovery.NoteRecovered:
-		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
+		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe is resynchronized: no queue manager is awaited any longer")
 	}
 }
 
@@ -66,18 +66,20 @@ func (e *Engine) recoveryOutlook(persistent bool) string {
 	case len(findings) == 0:
 		return ""
 	case !e.holding():
-		return "the queue manager is recovering subscriptions: " + findings[0].Cause
+		return "the queue manager is resynchronizing subscriptions: " + findings[0].Cause
 	case persistent:
-		return "the copies for other queue managers are held first, because this one is recovering subscriptions: " + findings[0].Cause
+		return "the copies for other queue managers are paused first, because this one is resynchronizing subscriptions: " +
+			findings[0].Cause
 	}
-	return "a nonpersistent publication is not held, so only the known neighbors get it. The queue manager is recovering subscriptions: " +
-		findings[0].Cause
+	return "a nonpersistent publication is not paused, so only the neighbors in the backup get it. " +
+		"The queue manager is resynchronizing subscriptions: " + findings[0].Cause
 }
 
 // describeRecovery says what a recovering queue manager does, and what helps.
 func (e *Engine) describeRecovery(awaited, holders []pubsub.Peer) string {
 	if len(holders) == 0 {
-		return fmt.Sprintf(recoveryCause+"; nothing is held, and each gets spare copies until it reports. "+channelRemedy, describePeers(awaited))
+		return fmt.Sprintf(recoveryCause+"; nothing is paused, and each gets spare copies until it reports. "+channelRemedy,
+			describePeers(awaited))
 	}
 	text := fmt.Sprintf(recoveryCause+"; "+heldEffect+". "+channelRemedy, describePeers(holders))
 	if e.view.Load().recovery.HoldsForAll() {

@@ -281,7 +281,7 @@ func TestRecoveryFailsNoLocalPublication(t *testing.T) {
 		putDisabled.inject(parent, pubs)
 		parent.publish("local", "not held")
 		parent.expect("LQ", "held", "not held")
-		parent.WaitLog("AMQ5832W", "cannot be held")
+		parent.WaitLog("AMQ5832W", "cannot be paused")
 		time.Sleep(pastTheHold)
 		for range 3 {
 			parent.publish("local", twenty...)
@@ -439,7 +439,7 @@ func TestSpareCopyDoesNotReplaceThatForAnAwaitedNeighbor(t *testing.T) {
 		host.BackUp()()
 		testnet.ResetChannels(host.Node, a.Node)
 		testnet.ResetChannels(host.Node, child.Node)
-		host.WaitLog("AMQ5830W", "nothing is held")
+		host.WaitLog("AMQ5830W", "nothing is paused")
 		putDisabled.inject(host, "SYSTEM.CLUSTER.TRANSMIT.QUEUE")
 		getDisabled.repair(host, pubs)
 		time.Sleep(pastTheHold)

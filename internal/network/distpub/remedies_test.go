@@ -53,8 +53,8 @@ func TestPrintedRemediesOfAHoldLoseNothing(t *testing.T) {
 		advice := []string{"Reset and start the channels", "If one of XQ1 was never a neighbor"}
 		hub.WaitLog(advice...)
 		hub.WaitTop(advice...)
-		hub.wantExplained("topic=news&persistent=yes", "are held first", advice[1])
-		hub.wantExplained("topic=news&persistent=no", "is not held")
+		hub.wantExplained("topic=news&persistent=yes", "are paused first", advice[1])
+		hub.wantExplained("topic=news&persistent=no", "is not paused")
 		hub.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(XQ1)")
 		hub.waitFinding("awaits B;")
 		hub.wantNoFinding("RESET QMGR")

@@ -37,7 +37,7 @@ func checkSecurity(e *cli.Env, dir, qm string) error {
 		return err
 	}
 	if len(findings) == 0 {
-		_, err := fmt.Fprintf(e.Stdout, "%s: no security findings\n", qm)
+		_, err := fmt.Fprintf(e.Stdout, "%s: no security problems\n", qm)
 		return err
 	}
 	var report strings.Builder
@@ -47,7 +47,7 @@ func checkSecurity(e *cli.Env, dir, qm string) error {
 	if err := e.PrintScript(strings.NewReader(report.String())); err != nil {
 		return err
 	}
-	return cli.WithCode(cli.ExitRefused, fmt.Errorf("security findings in %s: %d", qm, len(findings)))
+	return cli.WithCode(cli.ExitRefused, fmt.Errorf("security problems in %s: %d", qm, len(findings)))
 }
 
 func securityFindings(e *cli.Env, dir, qm string) (findings []audit.Finding, err error) {

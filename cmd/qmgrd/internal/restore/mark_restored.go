@@ -18,7 +18,7 @@ func MarkRestoredCommand(e *cli.Env) *cobra.Command {
 			"from a snapshot, which it cannot always detect. A queue manager then asks its neighbors for their subscriptions.\n\n" +
 			"A replicated instance catches up instead. It then votes only after it has heard both other instances, so that it\n" +
 			"cannot help to elect one that lacks commits. If all three were restored, run the command with --hold on each.\n\n" +
-			holdHelp + "\nThe hold is on by default, except for a replicated instance.",
+			holdHelp + "\n--hold is the default, except for a replicated instance.",
 		RunE: func(c *cobra.Command, args []string) error {
 			qm, hold := args[0], holdFlag(c)
 			dir, err := cli.DataDir(c)

@@ -33,6 +33,7 @@ func (s *step) leaveReplaced(parent string, since Epoch) {
 	s.remember(f)
 	s.sendLeave(f)
 	s.sendJoin(parent) // if PARENT names it again
-	s.warn("parent %s is left for %s before the new route is confirmed, because this queue manager had forgotten it. Publications may be "+
-		"missing or dead-lettered since %s", parent, next.Name, time.UnixMilli(int64(until)).UTC().Format(time.RFC3339Nano))
+	s.warn("parent %s is left for %s before the new route is confirmed, because this queue manager's data had no record of it. "+
+		"Publications may be missing or dead-lettered since %s",
+		parent, next.Name, time.UnixMilli(int64(until)).UTC().Format(time.RFC3339Nano))
 }

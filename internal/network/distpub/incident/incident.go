@@ -123,7 +123,7 @@ func (i Incident) Describe() string {
 		if i.Peer.Cluster != "" {
 			name += " in cluster " + i.Peer.Cluster
 		}
-		return fmt.Sprintf("%s is a neighbor that this queue manager had forgotten in a restore or re-creation. Subscribers on and beyond "+
+		return fmt.Sprintf("%s is a neighbor that was missing from the restored or re-created data. Subscribers on and beyond "+
 			"it may have missed publications %s. Publish again what they need. If DISPLAY SUB lacks its proxy subscriptions, start the "+
 			"channels in both directions, and run REFRESH QMGR TYPE(PROXYSUB) on it", name, when)
 	case LateTopic:

@@ -122,7 +122,7 @@ func (v *View) CheckOnward(live Live, p Publication, now time.Time) Decision {
 			"this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on")
 	case v.stranded(live, p, now):
 		return deadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR,
-			"its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE")
+			"its subscribers are still unknown after a resynchronization; retry it once all neighbors are ACTIVE")
 	}
 	return Decision{Action: Deliver}
 }

@@ -34,7 +34,7 @@ func TestCopiesOnTheLastResortAreShownAndRetried(t *testing.T) {
 			s.dial("p").publish("t/a", 1, "1", "2", "3", "4")
 			s.WaitDepth(queue, 2)
 			s.MQSC("ALTER QMGR DEADQ(%s)", retry.deadQ)
-			s.WaitTop("Dead letters", "2 on the last resort", "MQRC_Q_FULL")
+			s.WaitTop("Dead letters", "depth 2, with limited room", "MQRC_Q_FULL")
 			contains(t, s.fetch("/qmgrd/queues?name="+queue), `"deadLetter":true`)
 			contains(t, s.fetch("/qmgrd/queues"), queue)
 			contains(t, s.fetch("/qmgrd/messages?queue="+queue), "MQRC_Q_FULL", "SYSTEM.MQTT.SESSION.", `"body":"3"`)

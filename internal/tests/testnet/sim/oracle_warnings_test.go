@@ -15,7 +15,7 @@ const (
 
 	guessedEpoch      = "was unknown here when a parent changed"
 	lateTopic         = "has only learned after its restore that topic"
-	forgottenNeighbor = "is a neighbor that this queue manager had forgotten"
+	forgottenNeighbor = "is a neighbor that was missing from the restored"
 )
 
 var forgottenName = regexp.MustCompile(`(\w+) (?:in cluster C )?` + forgottenNeighbor)

@@ -106,7 +106,7 @@ function findingCard(m) {
   const content = [...notes.map(text => h('p', { class: 'wrap' }, text)),
     ...nested(m.findings).map(f => findingBlock(f, { local: m.name === session.manager })),
     ...nested(m.recent, m.findings).map(f => findingBlock(f, { past: true }))];
-  return content.length > 0 && h('section', { class: 'card stack', 'aria-label': `Findings of ${m.name}` },
+  return content.length > 0 && h('section', { class: 'card stack', 'aria-label': `Problems of ${m.name}` },
     bar(h('h3', {}, m.name), badge(TONES[m.state], m.state)), ...content);
 }
 
