@@ -102,7 +102,7 @@ release-check: build ## run the crash tests and fuzzers for days
 	QMGRD_BUDGET=release $(GO) test -count 1 -timeout 12h ./internal/store/... ./internal/qmgr/...
 	GO=$(GO) testdata/crash/fuzz.sh 288000
 
-# The vendor's unchanged Java clients (docs/clients.md).
+# The vendor's unchanged Java clients (docs/java-clients.md).
 E2E_CORE := e2e-run e2e-clients e2e-recovery e2e-security
 e2e: $(E2E_CORE) $(E2E_TARGETS) ## test with IBM's Java clients (E2E_CLIENTS=all adds the other versions)
 $(E2E_CORE) $(E2E_TARGETS): export E2E_BUILT = 1
@@ -111,11 +111,11 @@ $(E2E_CORE) $(E2E_TARGETS): build e2e-package
 $(E2E_CORE) e2e-package: e2e-%:
 	e2e/$*
 
-# The vendor's public sample programs, from jars that you have built: SAMPLES_JMS and SAMPLES_JAVA (docs/clients.md).
+# The vendor's public sample programs, from jars that you have built: SAMPLES_JMS and SAMPLES_JAVA (docs/java-clients.md).
 samples: ## run IBM's sample programs from jars that you have built
 	e2e/samples
 
-# JMS producers and consumers beside Apache Artemis in one run (docs/clients.md).
+# JMS producers and consumers beside Apache Artemis in one run (docs/java-clients.md).
 bench-java: ## measure JMS beside Apache Artemis
 	e2e/bench
 
