@@ -9,7 +9,7 @@ AGGREGATIONS ?= 100000
 demo-aggregation: build ## aggregate a four-leg booking, with a timeout, a late reply and a kill -9
 	@PATH='$(abspath $(BIN))':"$$PATH" examples/aggregation/demo.sh
 
-crash-aggregation: ## kill aggregating flows 500 times, and redeploy the booking flows 50 times and a workspace of 200 flows 10 times
+crash-aggregation: ## kill aggregating flows 500 times and those with HTTP legs 20 times, and redeploy the booking flows 50 times and a workspace of 200 flows 10 times
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/flow
 
 bench-aggregation: ## measure flows with many open aggregations, and with large messages

@@ -22,6 +22,7 @@ func (d *daemon) addFlows(f *features) error {
 		Forbidden:   d.isolation(),
 		NoAutoStart: d.opt.NoAutoStart,
 		NoFastPaths: d.cfg.NoFastPaths,
+		HTTP:        d.callEnvironment(),
 		Traces:      &d.traces,
 		Observer:    d.spans.observer(),
 		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },

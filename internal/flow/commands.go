@@ -106,6 +106,7 @@ func (e *Engine) stopCommand(r *executor.Request) *attr.Reply {
 	var deadline <-chan time.Time
 	if command.ParamOf(r.Command(), "MODE") == "FORCE" {
 		deadline = e.qm.Clock().After(forceDelay)
+		defer e.requests.endCalls(r.Context(), name, e.qm.Clock().After(forceDelay)) // also those that an earlier stop has left running
 	}
 	warnings := e.storeStop(name, either(command.Yes(r.Command(), "IGNSTATE"), stoppedUntilDefined, stoppedUntilStarted))
 	f, stopped := e.flow(name), command.WithWarnings(r.Success(fmt.Sprintf("flow %s stopped.", name)), warnings)

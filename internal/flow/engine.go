@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -53,6 +54,7 @@ type Options struct {
 	Traces      *trace.Hub                     // its Follower finds the context of an input message; may be nil
 	Observer    aggr.Observer                  // may be nil
 	Spy         Spy                            // may be nil
+	HTTP        httpcall.Environment           // for HTTPREQ nodes
 }
 
 // Engine runs the flows of one queue manager. It is a qmgr.Component.
@@ -62,6 +64,8 @@ type Engine struct {
 	compat bool
 	budget *budget
 	calls  callTable
+
+	requests requestQueue // of HTTPREQ nodes
 
 	compiler *esql.Compiler // shared with scratch copies
 
@@ -99,7 +103,8 @@ func New(o Options) *Engine {
 	running, end := context.WithCancel(context.Background())
 	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
 		compiler: newCompiler(), roster: roster{},
-		flows: map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
+		requests: requestQueue{senders: map[*senders]bool{}, outcomes: map[mqi.ID]*outcome{}},
+		flows:    map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
 }
 
 // Start implements qmgr.Component. It starts no flows, so that start-up scripts can still replace them; see Autostart.
@@ -125,6 +130,9 @@ func (e *Engine) Autostart(ctx context.Context) {
 		e.markFinished(name)
 	}
 	e.startupEdits = nil
+	if err := e.loadRequests(ctx); err != nil {
+		e.qm.Log().Warn().Err(err).Msg("cannot count the waiting HTTP requests")
+	}
 	if e.opt.NoAutoStart {
 		return
 	}
@@ -148,7 +156,7 @@ func (e *Engine) Autostart(ctx context.Context) {
 	e.warnOfStalled(func(stalled) bool { return true })
 }
 
-// Stop implements qmgr.Component. Running messages get a few seconds to finish.
+// Stop implements qmgr.Component. Running messages and calls get a few seconds to finish.
 func (e *Engine) Stop(ctx context.Context, mode store.StopMode) {
 	e.end()
 	e.admin.Lock() // waits for a start or a deployment
@@ -158,10 +166,13 @@ func (e *Engine) Stop(ctx context.Context, mode store.StopMode) {
 	}
 	e.admin.Unlock()
 	var stopping sync.WaitGroup
+	callsEnd := e.qm.Clock().After(forceDelay)
 	for _, f := range flows {
 		stopping.Go(func() { f.stop(ctx, f.clock.After(forceDelay)) })
 	}
 	stopping.Wait()
+	e.requests.endCalls(ctx, "", callsEnd)
+	e.requests.watcher.Wait()
 	if e.trace != nil {
 		if err := e.trace.Close(); err != nil {
 			e.qm.Log().Warn().Err(err).Msg("cannot close the flow trace file")

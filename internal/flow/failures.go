@@ -179,5 +179,9 @@ func (f *flow) failureFinding(admin bool) (finding diagnosis.Finding, found bool
 	r := f.recentFailures()
 	finding.Severe, finding.Queues = r.severe, r.queues
 	finding.Cause = fmt.Sprintf("count %d, last %v ago; %s", r.count, r.age, oneLine(r.causes(admin)))
+	if calls := f.failingCalls(); r.count == 0 && calls != "" {
+		finding.Cause = calls
+		return finding, true
+	}
 	return finding, r.count > 0
 }

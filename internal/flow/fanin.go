@@ -23,7 +23,7 @@ type fanIn struct {
 var resultTerminals = map[aggr.Result]string{aggr.Completed: "OUT", aggr.TimedOut: "TIMEOUT", aggr.Unknown: "UNKNOWN"}
 
 func (f *fanIn) handleReply(w *worker, a assembly) error {
-	m, err := message.Serialize(a.root, w.writeOptions())
+	m, err := message.Serialize(message.KeepResponseHeader(a.root), w.writeOptions())
 	switch {
 	case err != nil:
 		return err
@@ -84,7 +84,7 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 func (f *fanIn) propagate(w *worker, o *aggr.Outcome, a assembly) error {
 	outer := w.hasResult
 	defer func() { w.hasResult = outer }()
-	w.hasResult = outer || o.Result != aggr.Unknown
+	w.hasResult, w.result = outer || o.Result != aggr.Unknown, o.ID
 	defer w.session.causedBy(o.ID).End() // the MsgId of its stored requests, which the input message has caused
 	return w.propagate(f.node, resultTerminals[o.Result], a)
 }

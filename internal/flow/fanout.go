@@ -86,24 +86,37 @@ func (f *fanOut) newControl(w *worker, a assembly) (*aggr.Control, error) {
 	return control, err
 }
 
-// recordRequest is the AGGRREQ node.
-func (n *node) recordRequest(w *worker, a assembly) error {
+// fanOutOf returns the aggregation that a message's LocalEnvironment names.
+func (w *worker) fanOutOf(a assembly) (*aggr.Control, error) {
 	id, err := message.ID(a.local, controlElement, "AggregateId")
 	i := slices.IndexFunc(w.fanOuts, func(c *aggr.Control) bool { return c.ID == id })
 	if err != nil || i < 0 {
-		return bip(4405, "LocalEnvironment.%s is missing or damaged; a COMPUTE node whose CMPMODE includes the LocalEnvironment must copy it",
+		return nil, bip(4405, "LocalEnvironment.%s is missing or damaged; a COMPUTE node whose CMPMODE includes the LocalEnvironment must copy it",
 			controlElement)
 	}
-	written := message.Find(a.local, "WrittenDestination", "MQ")
-	if message.Find(written, "DestinationData") == nil {
-		return bip(4428, "no request was sent for folder %s; wire this node after an MQOUTPUT node", n.Get("FOLDER"))
+	return w.fanOuts[i], nil
+}
+
+// recordRequest is the AGGRREQ node.
+func (n *node) recordRequest(w *worker, a assembly) error {
+	control, err := w.fanOutOf(a)
+	if err != nil {
+		return err
 	}
-	for data := range message.Children(written, "DestinationData") {
+	requests := slices.Collect(message.Children(message.Find(a.local, "WrittenDestination", "MQ"), "DestinationData"))
+	if call := message.Find(a.local, "WrittenDestination", "HTTP"); len(requests) == 0 && message.Find(call, "replyIdentifier") != nil {
+		requests = append(requests, call)
+	}
+	if len(requests) == 0 {
+		return bip(4428, "no request was sent for folder %s; wire this node after an MQOUTPUT node, or an HTTPREQ node with REPLYQ and no FOLDER",
+			n.Get("FOLDER"))
+	}
+	for _, data := range requests {
 		replyID, err := message.ID(data, "replyIdentifier")
 		if err != nil || replyID.IsZero() {
 			return bip(4428, "the request for folder %s has no reply identifier; with MQRO_PASS_CORREL_ID use NEWCORID(YES)", n.Get("FOLDER"))
 		}
-		w.fanOuts[i].Requests = append(w.fanOuts[i].Requests, aggr.Request{ReplyID: replyID, Folder: n.Get("FOLDER")})
+		control.Requests = append(control.Requests, aggr.Request{ReplyID: replyID, Folder: n.Get("FOLDER")})
 	}
 	return n.passThrough(w, a)
 }

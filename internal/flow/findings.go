@@ -36,6 +36,7 @@ func (e *Engine) Findings(admin bool, stoppedReaders func() map[string]string) (
 			fanIns[fan.name] = fan
 		}
 	}
+	list = append(list, e.stoppedLegFindings()...)
 	stoppedFanIns := sync.OnceValue(e.stoppedFanIns)
 	for _, s := range e.stalled() {
 		f := diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: diagnosis.NoFanIn, Cause: s.advice()}

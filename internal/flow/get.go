@@ -168,22 +168,30 @@ func (g *getter) merge(w *worker, in assembly, retrieved *esql.Node) (assembly, 
 		return in, err
 	}
 	out := assembly{g.copyMessage(in.root), in.local.Clone(), in.exceptions}
-	target := cmp.Or(w.tree(out, g.output), out.root)
-	for _, name := range g.output.Path {
+	if err := w.assignAt(out, g.output, result); err != nil {
+		return in, err
+	}
+	return treeModes[g.node.Get("GENMODE")].choose(in, out), nil
+}
+
+// assignAt copies a result to an OUTLOC in out, whose trees must be the caller's own copies.
+func (w *worker) assignAt(out assembly, at graph.Location, result *esql.Node) error {
+	target := cmp.Or(w.tree(out, at), out.root)
+	for _, name := range at.Path {
 		if err := w.memory.Expand(target); err != nil {
-			return in, err
+			return err
 		}
 		if target = message.Ensure(target, name); target.Parent() == out.root {
 			target.SetDomain(cmp.Or(target.Domain(), name))
 		}
 	}
 	if err := w.memory.Assign(target, result); err != nil {
-		return in, err
+		return err
 	}
 	for part := out.root.First(); part != nil; part = part.Next() {
 		part.SetDomain(cmp.Or(part.Domain(), part.Name))
 	}
-	return treeModes[g.node.Get("GENMODE")].choose(in, out), nil
+	return nil
 }
 
 func (g *getter) copyMessage(root *esql.Node) *esql.Node {

@@ -11,8 +11,10 @@ import (
 
 // Samples is an obs.Source for the flows that have been started and the aggregation state that has been loaded.
 func (e *Engine) Samples(emit func(obs.Sample)) {
+	waiting := e.waitingRequests()
 	for _, f := range e.allFlows() {
 		f.samples(emit)
+		f.callSamples(emit, waiting)
 	}
 	e.mu.Lock()
 	storages := slices.Collect(maps.Values(e.storages))

@@ -39,6 +39,7 @@ type node struct {
 	graph.Node
 	label       string
 	in, control handler
+	caller      *caller            // of an HTTPREQ node
 	wires       map[string][]*wire // by output terminal
 
 	// What an unwired terminal means; see endPath.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -25,6 +26,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -51,6 +53,7 @@ type rig struct {
 	changes     *changelog.Log // may be nil
 	alarm       alarm.Alarm
 	noFastPaths bool
+	web         web    // answers the calls of HTTPREQ nodes
 	startup     string // a script that runs before the flows start
 }
 
@@ -116,6 +119,7 @@ func (r *rig) options() qmgr.Options {
 	}
 	r.engine = flow.New(flow.Options{
 		Identity: r.user, MaxSteps: 100_000, Memory: r.memory, NoFastPaths: r.noFastPaths,
+		HTTP:      httpcall.Environment{Transport: func(_, _ string) http.RoundTripper { return &r.web }},
 		LookupEnv: func(name string) (string, bool) { v, ok := r.env[name]; return v, ok },
 		OpenTrace: func() (io.WriteCloser, error) { return &r.trace, nil },
 	})

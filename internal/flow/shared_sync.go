@@ -52,6 +52,9 @@ func (f *flow) needsEachCommit(n graph.Node) bool {
 		module, _ := f.modules.Find(name) // the flow would not run without it
 		return module.UsesShared()        // a failed commit does not undo changes of SHARED variables
 	}
+	if n.Type == "HTTPREQ" {
+		return !n.IsLeg() // a failed commit would repeat the calls of all its messages
+	}
 	return n.Type == "MQGET" || n.Type == "PUBLISH"
 }
 

@@ -22,6 +22,7 @@ func (e *Engine) displayFlowStatus(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	view := cmp.Or(command.ParamOf(c, "TYPE"), "FLOW")
 	var rows []row
+	waiting := e.waitingRequests()
 	for _, d := range e.qm.Definitions(c.Name, graph.ClassFlow) {
 		f := e.flow(d.Name)
 		if f == nil {
@@ -32,6 +33,7 @@ func (e *Engine) displayFlowStatus(r *executor.Request) *attr.Reply {
 			if view == "FLOW" {
 				values["LASTERR"] = f.errorFor(r.Identity().Admin)
 			}
+			f.addCallStatus(values, waiting)
 			f.describe(values, c)
 			rows = append(rows, values)
 		}
@@ -114,6 +116,9 @@ func (f *flow) currentWarnings() []string {
 	}
 	if f.blockage() != "" {
 		warnings = append(warnings, "OUTPUT")
+	}
+	if f.active() && f.failingCalls() != "" {
+		warnings = append(warnings, "CALLS")
 	}
 	return warnings
 }

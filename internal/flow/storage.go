@@ -47,7 +47,7 @@ func (b *binding) in(s *session) aggr.Aggregator { return s.tx.Aggregator(b.stor
 
 // attach creates the missing storage queues and loads them.
 func (b *binding) attach(l *lease, found *graph.Findings) {
-	err := l.createQueues(b.prefix)
+	err := l.define(l.engine.missingQueues(b.prefix))
 	if err == nil {
 		b.store, err = l.acquire(b.prefix)
 	}
@@ -127,8 +127,7 @@ func (e *Engine) missingQueues(prefix string) (defines []string) {
 		if e.localQueue(name) != nil {
 			continue
 		}
-		text := "DEFINE QLOCAL('" + name + "') DESCR('Aggregation state') MAXDEPTH(999999999) MAXMSGL(104857600) MSGDLVSQ(FIFO) " +
-			"SHARE DEFSOPT(SHARED) DEFPSIST(YES) PUT(ENABLED) GET(ENABLED) NOTRIGGER CAPEXPRY(NOLIMIT) STREAMQ(' ') CLUSTER(' ') CLUSNL(' ')"
+		text := defineStorage(name, "Aggregation state")
 		if kind == aggr.TimeoutQueue {
 			text += " BOTHRESH(5)"
 		}
@@ -137,9 +136,16 @@ func (e *Engine) missingQueues(prefix string) (defines []string) {
 	return defines
 }
 
-func (l *lease) createQueues(prefix string) error {
+// defineStorage returns the command that creates a queue of the engine, whatever the defaults for local queues are.
+func defineStorage(name, description string) string {
+	return "DEFINE QLOCAL('" + name + "') DESCR('" + description + "') MAXDEPTH(999999999) MAXMSGL(104857600) MSGDLVSQ(FIFO) " +
+		"SHARE DEFSOPT(SHARED) DEFPSIST(YES) PUT(ENABLED) GET(ENABLED) NOTRIGGER CAPEXPRY(NOLIMIT) STREAMQ(' ') CLUSTER(' ') CLUSNL(' ')"
+}
+
+// define runs commands that create queues.
+func (l *lease) define(commands []string) error {
 	e := l.engine
-	for _, text := range e.missingQueues(prefix) {
+	for _, text := range commands {
 		define, syntaxErr := mqsc.ParseCommand(text)
 		if syntaxErr != nil {
 			return syntaxErr

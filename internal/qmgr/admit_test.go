@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
@@ -23,24 +24,24 @@ import (
 // A number of four digits is the reason code of a refusal, which is "lost" if the route reports none. "header" is the space that a
 // message needs on a transmission queue beyond its own length. "-" means that the route leaves nothing on the queue to look at.
 const queueRules = `
-route      alias disabled full length header qmgr-length temporary capexpry alias-capexpry fifo stream staging
-put        2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051
-put1       2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051
-list       2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051
-delayed    2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051
-handoff    2051  2051     2053 2030   428    2031        2048      yes      yes            -    yes    2051
-again      2051  2051     2053 2030   428    2031        2048      yes      yes            -    yes    2051
-report     2051  2051     2053 2030   428    2031        2048      no       no             yes  yes    2051
-event      lost  lost     lost lost   428    ok          lost      no       no             yes  yes    lost
-trigger    2051  2051     2053 2030   428    ok          2048      no       no             yes  yes    2051
-deadletter 2051  2051     2053 2030   428    ok          2048      no       no             yes  yes    2051
-forwarded  2051  2051     2053 2030   428    2031        2048      no       no             yes  yes    2051
-predicted  2051  2051     2053 2030   428    ok          2048      -        -              -    -      ok
-copy       2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
-gathered   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
-repeated   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
-retained   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051
-stream     2051  2051     2053 2030   428    2031        2048      yes      yes            yes  no     2051
+route      alias disabled full length header qmgr-length temporary capexpry alias-capexpry fifo stream staging http-requests
+put        2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051    2035
+put1       2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051    2035
+list       2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051    2035
+delayed    2051  2051     2053 2030   428    2031        2048      yes      yes            yes  yes    2051    2035
+handoff    2051  2051     2053 2030   428    2031        2048      yes      yes            -    yes    2051    2035
+again      2051  2051     2053 2030   428    2031        2048      yes      yes            -    yes    2051    2035
+report     2051  2051     2053 2030   428    2031        2048      no       no             yes  yes    2051    2035
+event      lost  lost     lost lost   428    ok          lost      no       no             yes  yes    lost    lost
+trigger    2051  2051     2053 2030   428    ok          2048      no       no             yes  yes    2051    2035
+deadletter 2051  2051     2053 2030   428    ok          2048      no       no             yes  yes    2051    2035
+forwarded  2051  2051     2053 2030   428    2031        2048      no       no             yes  yes    2051    2035
+predicted  2051  2051     2053 2030   428    ok          2048      -        -              -    -      ok      2035
+copy       2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051    2035
+gathered   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051    2035
+repeated   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051    2035
+retained   2051  2051     2053 2030   428    2031        ok        yes      yes            yes  yes    2051    2035
+stream     2051  2051     2053 2030   428    2031        2048      yes      yes            yes  no     2051    2035
 `
 
 // ruleRig sends a message to the queue dest, which a rule defines.
@@ -359,6 +360,11 @@ var ruleChecks = map[string]func(r *ruleRig) string{
 	},
 	"staging": func(r *ruleRig) string {
 		r.ok("DEFINE QALIAS(" + r.dest + ") TARGET(" + delaymsg.Queue + ")")
+		return r.outcome()
+	},
+	"http-requests": func(r *ruleRig) string {
+		r.ok("DEFINE QLOCAL(" + objdef.HTTPRequestQueue + ")")
+		r.ok("DEFINE QALIAS(" + r.dest + ") TARGET(" + objdef.HTTPRequestQueue + ")")
 		return r.outcome()
 	},
 }

@@ -80,39 +80,49 @@ func (r *Reply) readHeader(header *esql.Node) error {
 	return nil
 }
 
-// readBody writes XML and JSON in the charset of the Content-Type, or else names the charset that they have.
-func (r *Reply) readBody(root *esql.Node, o esql.ParseOptions) error {
+// readBody is WriteContent without the media types that a browser would run.
+func (r *Reply) readBody(root *esql.Node, o esql.ParseOptions) (err error) {
+	r.Body, err = writeContent(root, r.Header, o, func(media string) bool { return !activeType().MatchString(media) })
+	return err
+}
+
+// WriteContent returns the body of a tree, and completes the Content-Type in header. It writes XML and JSON in the charset of the
+// Content-Type, or else names the charset that they have.
+func WriteContent(root *esql.Node, header http.Header, o esql.ParseOptions) ([]byte, error) {
+	return writeContent(root, header, o, func(string) bool { return true })
+}
+
+func writeContent(root *esql.Node, header http.Header, o esql.ParseOptions, allows func(media string) bool) ([]byte, error) {
 	body, o, err := message.Body(root, o)
 	if err != nil || body == nil {
-		r.Header.Del("Content-Type")
-		return err
+		header.Del("Content-Type")
+		return nil, err
 	}
 	textType := defaultTypes[cmp.Or(body.Domain(), body.Name)]
 	inherited := message.Text(root, "Properties", "ContentType") // it may describe the request
 	if _, subtype, _ := strings.Cut(textType, "/"); !strings.Contains(inherited, subtype) {
 		inherited = ""
 	}
-	stated := cmp.Or(r.Header.Get("Content-Type"), inherited, textType, "application/octet-stream")
+	stated := cmp.Or(header.Get("Content-Type"), inherited, textType, "application/octet-stream")
 	media, params, err := mime.ParseMediaType(stated)
 	if err != nil {
-		return fmt.Errorf("the Content-Type %.60q is not valid", stated)
+		return nil, fmt.Errorf("the Content-Type %.60q is not valid", stated)
 	}
-	if activeType().MatchString(media) || !strings.Contains(media, "/") {
+	if !allows(media) || !strings.Contains(media, "/") {
 		media = "text/plain"
 	}
 	if textType != "" {
 		ccsid, err := charsetOf(stated)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if ccsid != 0 || textType == "application/json" {
 			o.CCSID, o.Encoding = cmp.Or(ccsid, 1208), bigEndian
 		}
 		params["charset"] = cmp.Or(params["charset"], strings.ToLower(domain.EncodingName(o.CodePage())))
 	}
-	r.Header.Set("Content-Type", mime.FormatMediaType(media, params))
-	r.Body, err = message.WriteBody(body, o)
-	return err
+	header.Set("Content-Type", mime.FormatMediaType(media, params))
+	return message.WriteBody(body, o)
 }
 
 // Send writes the reply. The sandbox gives a document an origin of its own, in which no script runs.

@@ -30,7 +30,6 @@ type Request struct {
 	header http.Header
 	query  url.Values
 	line   [3]string // method, path and protocol
-	ccsid  int64
 }
 
 // TraceContext returns the W3C headers, unchecked.
@@ -54,9 +53,9 @@ func NewRequest(r *http.Request, path, user string) (*Request, error) {
 	if encoding := h.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
 		return nil, fmt.Errorf("the Content-Encoding %.40q is not supported", encoding)
 	}
-	ccsid, err := charsetOf(h.Get("Content-Type"))
+	_, err := charsetOf(h.Get("Content-Type"))
 	query, queryErr := url.ParseQuery(r.URL.RawQuery)
-	return &Request{header: h, query: query, line: [3]string{r.Method, path, r.Proto}, ccsid: ccsid}, cmp.Or(err, queryErr)
+	return &Request{header: h, query: query, line: [3]string{r.Method, path, r.Proto}}, cmp.Or(err, queryErr)
 }
 
 func hasAnyPrefix(name string, prefixes ...string) bool {
@@ -74,12 +73,19 @@ func charsetOf(contentType string) (int64, error) {
 	return ccsid, nil
 }
 
-// Trees builds the message and its LocalEnvironment.
-func (r *Request) Trees(bodyDomain string, now time.Time) (root, local *esql.Node, err error) {
-	o := esql.ParseOptions{CCSID: cmp.Or(r.ccsid, domain.DeclaredCodePage(r.Body), 1208), Encoding: mqi.MQENC_NATIVE}
+// CodingOf returns the coding of a body: the charset of its content type if that is known, else the one that it declares, else UTF-8.
+func CodingOf(contentType string, body []byte) esql.ParseOptions {
+	ccsid, _ := charsetOf(contentType)
+	o := esql.ParseOptions{CCSID: cmp.Or(ccsid, domain.DeclaredCodePage(body), 1208), Encoding: mqi.MQENC_NATIVE}
 	if o.CCSID == 1200 {
 		o.Encoding = bigEndian
 	}
+	return o
+}
+
+// Trees builds the message and its LocalEnvironment.
+func (r *Request) Trees(bodyDomain string, now time.Time) (root, local *esql.Node, err error) {
+	o := CodingOf(r.header.Get("Content-Type"), r.Body)
 	root, local = message.NewInputRoot("SOAP-HTTP"), esql.NewRoot()
 	for name, v := range map[string]esql.Value{
 		"Encoding": esql.Int(o.Encoding), "CodedCharSetId": esql.Int(o.CCSID), "Transactional": esql.Bool(false), "Persistence": esql.Bool(false),

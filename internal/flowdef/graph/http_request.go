@@ -3,7 +3,6 @@ package graph
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
@@ -57,15 +56,9 @@ func (n Node) checkCall(found *Findings) {
 	if err != nil { // Check has reported it
 		return
 	}
-	if home := rules.Home(); n.Get("CREDS") != "" && home.Scheme != "https" && !IsLoopback(home.Hostname()) {
+	if home := rules.Home(); n.Get("CREDS") != "" && home.Scheme != "https" && !place.IsLoopback(home.Hostname()) {
 		found.Errorf(n.Name, "CREDS needs a URL with https, or on loopback")
 	}
-}
-
-// IsLoopback reports whether a host is localhost or a loopback address.
-func IsLoopback(host string) bool {
-	address, _ := netip.ParseAddr(host)
-	return address.IsLoopback() || strings.EqualFold(host, "localhost")
 }
 
 // checkLegWires reports a wire that no message could take.

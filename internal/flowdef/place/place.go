@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -84,6 +85,12 @@ func portOf(u *url.URL) string {
 
 // Address returns the host and port of a URL.
 func Address(u *url.URL) string { return net.JoinHostPort(strings.ToLower(u.Hostname()), portOf(u)) }
+
+// IsLoopback reports whether a host is localhost or a loopback address.
+func IsLoopback(host string) bool {
+	address, _ := netip.ParseAddr(host)
+	return address.IsLoopback() || strings.EqualFold(host, "localhost")
+}
 
 // Shown returns a URL without its query, for logs and errors.
 func Shown(u *url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }
@@ -171,12 +178,21 @@ func (r *Rules) Check(text string) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
-	covers := func(entry *url.URL) bool {
-		prefix, path := segments(entry), segments(u)
-		return sameServer(u, entry) && len(path) >= len(prefix) && slices.Equal(path[:len(prefix)], prefix)
-	}
-	if !r.IsHome(u) && !slices.ContainsFunc(r.allowed, covers) {
+	if !r.names(u) {
 		return nil, fmt.Errorf("%.200s is neither on the server of the node's URL nor in its ALLOW list", Shown(u))
 	}
 	return u, nil
+}
+
+func (r *Rules) names(u *url.URL) bool {
+	return r.IsHome(u) || slices.ContainsFunc(r.allowed, func(entry *url.URL) bool {
+		prefix, path := segments(entry), segments(u)
+		return sameServer(u, entry) && len(path) >= len(prefix) && slices.Equal(path[:len(prefix)], prefix)
+	})
+}
+
+// Covers reports whether r names every place that other does.
+func (r *Rules) Covers(other *Rules) bool {
+	server := &url.URL{Scheme: other.home.Scheme, Host: other.home.Host}
+	return r.names(server) && !slices.ContainsFunc(other.allowed, func(entry *url.URL) bool { return !r.names(entry) })
 }

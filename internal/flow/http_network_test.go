@@ -1,0 +1,344 @@
+package flow_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/authtest"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+// backEnd is a server on loopback that counts its requests by path.
+type backEnd struct {
+	*httptest.Server
+	mu   sync.Mutex
+	seen map[string]int
+}
+
+// newBackEnd starts a server, with TLS unless config is nil.
+func newBackEnd(t testing.TB, config *tls.Config, serve http.HandlerFunc) *backEnd {
+	b := &backEnd{seen: map[string]int{}}
+	b.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		b.mu.Lock()
+		b.seen[r.URL.Path]++
+		b.mu.Unlock()
+		serve(w, r)
+	}))
+	b.Config.ErrorLog = log.New(io.Discard, "", 0)
+	if b.TLS = config; config != nil {
+		b.StartTLS()
+	} else {
+		b.Start()
+	}
+	t.Cleanup(func() {
+		b.CloseClientConnections()
+		b.Close()
+	})
+	return b
+}
+
+func (b *backEnd) count(path string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.seen[path]
+}
+
+func echo(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	_, _ = w.Write(body)
+}
+
+// answerRaw sends bytes instead of a response, and closes the connection.
+func answerRaw(w http.ResponseWriter, text string) {
+	if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+		_, _ = io.WriteString(conn, text)
+		conn.Close()
+	}
+}
+
+func misbehave(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	block := bytes.Repeat([]byte("x"), 1<<15)
+	sendEndlessly := func(to io.Writer) {
+		for err := error(nil); err == nil; {
+			_, err = to.Write(block)
+		}
+	}
+	switch strings.TrimPrefix(r.URL.Path, "/") {
+	case "hangs":
+		<-r.Context().Done()
+	case "stalls":
+		_, _ = w.Write(block)
+		<-r.Context().Done()
+	case "endless":
+		sendEndlessly(w)
+	case "bomb":
+		w.Header().Set("Content-Encoding", "gzip")
+		sendEndlessly(gzip.NewWriter(w))
+	case "promises":
+		answerRaw(w, "HTTP/1.1 200 OK\r\nContent-Length: 9000000000\r\n\r\n")
+	case "headers":
+		answerRaw(w, "HTTP/1.1 200 OK\r\n"+strings.Repeat("A: b\r\n", 20_000)+"\r\n")
+	case "closes":
+		answerRaw(w, "")
+	case "midway":
+		answerRaw(w, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf")
+	case "garbage":
+		answerRaw(w, r.Header.Get("Authorization")+"\r\n\r\n")
+	case "busy":
+		w.WriteHeader(http.StatusTooManyRequests)
+	case "down":
+		w.WriteHeader(http.StatusServiceUnavailable)
+	case "redirects":
+		http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect)
+	}
+}
+
+// outcome writes the status of a response with its cause, or the text of the innermost exception.
+const outcome = `DECLARE e REFERENCE TO InputExceptionList.*[<]; WHILE e.*[<].Number IS NOT NULL DO MOVE e LASTCHILD; END WHILE;
+	DECLARE status CHARACTER CAST(InputRoot.HTTPResponseHeader."X-Original-HTTP-Status-Code" AS CHARACTER);
+	SET OutputRoot.BLOB.BLOB = CAST(COALESCE(status || ' ' || COALESCE(InputRoot.HTTPResponseHeader."X-Qmgrd-Error", ''),
+		CAST(e.Number AS CHARACTER) || ' ' || e.Text) AS BLOB CCSID 1208);`
+
+// callFlow defines a flow that calls for each message on the queue NAME, and puts the outcome on NAME.OUT.
+func callFlow(name, attributes string, isLeg bool) string {
+	items := "IN MQINPUT QNAME(#); SHOW COMPUTE MODULE(Outcome); OUT MQOUTPUT QNAME(#.OUT); IN > CALL; SHOW > OUT; CALL HTTPREQ " + attributes
+	if isLeg {
+		items += " REPLYQ(#.REPLY); REPLY MQINPUT QNAME(#.REPLY); REPLY > SHOW"
+	} else {
+		items += "; CALL > SHOW; CALL.ERROR > SHOW; CALL.FAILURE > SHOW"
+	}
+	const queues = "DEFINE QLOCAL(#) REPLACE; DEFINE QLOCAL(#.OUT) REPLACE; DEFINE QLOCAL(#.REPLY) REPLACE\n"
+	return moduleScript("COMPUTE", "Outcome", outcome) + strings.ReplaceAll(queues+flowScript(name, items), "#", name)
+}
+
+// expect checks the next outcome of a callFlow.
+func (s server) expect(name, prefix, text string) {
+	s.t.Helper()
+	if got := string(s.Get(name + ".OUT").Body); !strings.HasPrefix(got, prefix) || !strings.Contains(got, text) {
+		s.t.Errorf("%s: got %q, want %q with %q", name, got, prefix, text)
+	}
+}
+
+func TestBadBackEnds(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	cases := []struct {
+		path, leg, step, cause string
+		retried                bool
+	}{
+		{"refuses", "502", "3150", "connection refused", true},
+		{"hangs", "504", "3151", "TIMEOUT", false},
+		{"stalls", "504", "3151", "TIMEOUT", false},
+		{"endless", "502", "3150", "MAXMSGL", false},
+		{"bomb", "502", "3150", "MAXMSGL", false},
+		{"promises", "502", "3150", "MAXMSGL", false},
+		{"headers", "502", "3150", "headers are longer", false},
+		{"closes", "502", "3150", "closed the connection", false},
+		{"midway", "502", "3150", "closed the connection", false},
+		{"garbage", "502", "3150", "not valid HTTP", false},
+		{"busy", "429", "429", "", true},
+		{"down", "503", "503", "", true},
+		{"redirects", "307", "307", "", false},
+	}
+	s, bad := startServer(t), newBackEnd(t, nil, misbehave)
+	for _, c := range cases {
+		server, timeout := bad.URL, 50 // only the cases that wait for it have a short one
+		if c.path == "refuses" {
+			server = "http://" + testnet.FreeAddr(t)
+		}
+		if c.retried || c.leg == "504" {
+			timeout = 4
+		}
+		attributes := fmt.Sprintf("URL('%s/%s') TIMEOUT(%d)", server, c.path, timeout)
+		s.run(callFlow("L"+strings.ToUpper(c.path), attributes, true) + callFlow("S"+strings.ToUpper(c.path), attributes, false))
+	}
+	for _, c := range cases {
+		s.Put("L"+strings.ToUpper(c.path), "x")
+		s.Put("S"+strings.ToUpper(c.path), "x")
+	}
+	for _, c := range cases {
+		s.expect("L"+strings.ToUpper(c.path), c.leg, c.cause)
+		s.expect("S"+strings.ToUpper(c.path), c.step, c.cause)
+		if calls := bad.count("/" + c.path); c.path != "refuses" && (calls < 2 || calls > 2 && !c.retried) {
+			t.Errorf("%s has had %d calls from the leg and the step", c.path, calls)
+		}
+	}
+	if bad.count("/elsewhere") > 0 {
+		t.Error("a redirect was followed")
+	}
+	s.WaitTop("flow LBOMB Flow errors", "node CALL", "MAXMSGL")
+	s.run(callFlow("LAST", "URL('"+bad.URL+"/hangs') TIMEOUT(86400)", true))
+	s.Put("LAST", "x")
+	s.WaitFor("DISPLAY FLSTATUS(LAST) ALL", "CALLING(1)")
+	s.Quiesce() // it would fail if it waited for the call
+}
+
+func TestEndlessResponsesStayWithinTheMemoryBudget(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const limit, calls = 128, 128 // MiB; without the budget, these calls would hold 512
+	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, MemoryLimit: limit}), t}
+	bad := newBackEnd(t, nil, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = w.Write(make([]byte, 4<<20-1000))
+		<-r.Context().Done()
+	})
+	good := newBackEnd(t, nil, echo)
+	s.run(callFlow("BAD", "URL('"+bad.URL+"') TIMEOUT(86400) MAXCALLS(128)", true) + callFlow("GOOD", "URL('"+good.URL+"')", true))
+	s.Put("BAD", strings.Split(strings.Repeat("x", calls), "")...)
+	testnet.Eventually(t, "all calls to hang", func() bool { return bad.count("/") == calls })
+	for range 20 {
+		s.Put("GOOD", strings.Repeat("x", 200_000))
+		s.expect("GOOD", "200", "")
+	}
+	t.Logf("peak: %d of %d MiB", s.PeakUnderLimit(), limit)
+}
+
+// net/http would send the second request again, because it has an Idempotency-Key and its connection was reused.
+func TestAPostIsNotReplayedOnABrokenConnection(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	var used sync.Map // the connections that have had a request
+	b := newBackEnd(t, nil, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if _, reused := used.LoadOrStore(r.RemoteAddr, true); reused || r.Header.Get("Idempotency-Key") == "" {
+			answerRaw(w, "")
+		}
+	})
+	s := startServer(t)
+	for _, isLeg := range []bool{true, false} {
+		for _, body := range []string{"x", ""} {
+			s.run(callFlow("F", "URL('"+b.URL+"') MAXCALLS(1)", isLeg))
+			for broken := false; !broken; { // on a busy machine, an idle connection may be closed before it is reused
+				before := b.count("/")
+				s.Put("F", body, body)
+				first, second := string(s.Get("F.OUT").Body), string(s.Get("F.OUT").Body)
+				if calls := b.count("/") - before; calls != 2 {
+					t.Fatalf("two requests were sent %d times, with the outcomes %q and %q", calls, first, second)
+				}
+				broken = strings.Contains(first+second, "closed the connection")
+			}
+		}
+	}
+}
+
+func TestCallsVerifyTheServerAndPresentOnlyTheirLabel(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	ca, stranger := authtest.NewCA(t), authtest.NewCA(t)
+	s := server{testnet.New(t, "QM1", testnet.Options{Process: true, INI: "SSL:\nHTTPSKeyStore=suppliers.pem\n"}), t}
+	authtest.WriteFile(t, filepath.Join(s.Dir(), "suppliers.pem"), ca.PEM())
+	stranger.Install(s.Dir(), "QM1") // the key repository trusts it for channels, but not for calls
+	s.Start()
+	serve := func(own authtest.Certificate, maxVersion uint16) *backEnd {
+		config := &tls.Config{Certificates: []tls.Certificate{own.Certificate}, ClientAuth: tls.RequestClientCert,
+			MinVersion: tls.VersionTLS10, MaxVersion: maxVersion}
+		return newBackEnd(t, config, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(200 + len(r.TLS.PeerCertificates)) })
+	}
+	good := ca.Issue("supplier", nil)
+	for _, c := range []struct {
+		server                   *backEnd
+		attributes, status, text string
+	}{
+		{serve(good, 0), "", "200", ""},
+		{serve(good, 0), "CERTLABL('qm')", "201", ""},
+		{serve(good, 0), "CERTLABL('none')", "502", "CERTLABL(none)"},
+		{serve(stranger.Issue("supplier", nil), 0), "", "502", "HTTPSKeyStore"},
+		{serve(ca.Issue("other", nil, func(c *x509.Certificate) { c.IPAddresses = nil }), 0), "", "502", "127.0.0.1"},
+		{serve(ca.Issue("old", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore.AddDate(0, 0, 1) }), 0), "", "502", "expired"},
+		{serve(good, tls.VersionTLS11), "TIMEOUT(4)", "502", "protocol version"},
+	} {
+		s.run(callFlow("F", "URL('"+c.server.URL+"') "+c.attributes, true))
+		s.Put("F", "x")
+		if s.expect("F", c.status, c.text); c.status == "502" && c.server.count("/") > 0 {
+			t.Errorf("the request was sent despite %q", c.text)
+		}
+	}
+}
+
+func TestCredentialsReachOnlyTheirServer(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const secret, renewed = "s3cret-first", "s3cret-second"
+	credentials := t.TempDir()
+	ini := "Flows:\nCredentialsDirectory=" + credentials + "\n"
+	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, INI: ini}), t}
+	seen := make(chan string, 10)
+	serve := func(w http.ResponseWriter, r *http.Request) {
+		sent := r.Header.Get("Authorization")
+		seen <- sent
+		w.Header().Set("Authorization", sent)
+		switch r.URL.Path {
+		case "/refuses":
+			w.Header().Set("X-Refused", sent)
+			http.Error(w, "bad token: "+sent, http.StatusUnauthorized)
+		case "/garbage":
+			answerRaw(w, strings.TrimPrefix(sent, "Bearer ")+"\r\n\r\n")
+		}
+	}
+	home, other := newBackEnd(t, nil, serve), newBackEnd(t, nil, serve)
+	const items = `IN MQINPUT QNAME(IN); PRE COMPUTE MODULE(Choose) CMPMODE(LEMSG); OUT MQOUTPUT QNAME(OUT); IN > PRE > STEP; PRE > LEG
+		SEE TRACE TRDEST(FILE) TRTEXT('${Root} ${LocalEnvironment} ${ExceptionList}'); STEP > SEE > OUT; STEP.ERROR > SEE; STEP.FAILURE > SEE
+		STEP HTTPREQ %[1]s; LEG HTTPREQ %[1]s REPLYQ(OUT)`
+	script := "DEFINE QLOCAL(IN) REPLACE; DEFINE QLOCAL(OUT) REPLACE\n" + moduleScript("COMPUTE", "Choose", `SET OutputRoot = InputRoot;
+		SET OutputLocalEnvironment.Destination.HTTP.RequestURL = CAST(InputRoot.BLOB.BLOB AS CHARACTER CCSID 1208);`) +
+		flowScript("F", fmt.Sprintf(items, "URL('"+home.URL+"') ALLOW('"+other.URL+"') CREDS('supplier')"))
+	shown := s.MQSC("%s", script)
+	if !strings.Contains(shown, "its calls will fail: CREDS(supplier)") {
+		t.Errorf("START FLOW does not warn of the missing file:\n%s", shown)
+	}
+	nextEvent := s.Trace("queue=OUT")
+	for i, c := range []struct{ file, url, want string }{
+		{secret, home.URL, "Bearer " + secret}, {renewed, home.URL + "/refuses", "Bearer " + renewed},
+		{secret, home.URL + "/garbage", "Bearer " + secret}, {secret, other.URL, ""},
+	} {
+		authtest.WriteFile(t, filepath.Join(credentials, "supplier"), "Authorization: Bearer "+c.file+"\r\n")
+		s.Put("IN", c.url)
+		s.WaitDepth("OUT", 2*(i+1))
+		for range 2 {
+			if got := <-seen; got != c.want {
+				t.Errorf("%s got %q, want %q", c.url, got, c.want)
+			}
+			shown += fmt.Sprintf("%+v", nextEvent())
+		}
+	}
+	for _, m := range s.DrainMessages("OUT") {
+		shown += fmt.Sprintf("%s %v", m.Body, m)
+	}
+	shown += s.MQSC("DISPLAY FNODE(*) ALL; DISPLAY FLSTATUS(F) ALL; DISPLAY FLSTATUS(F) TYPE(NODE) ALL") + s.Log() +
+		fmt.Sprintf("%+v", s.Apply(strings.ReplaceAll(script, "CREDS(", "TIMEOUT(9) CREDS("), apply.DryRun, false))
+	for _, path := range []string{"/qmgrd/export", "/qmgrd/top", "/qmgrd/status", "/metrics"} {
+		shown += string(s.Request(http.MethodGet, path))
+	}
+	s.Stop()
+	s.check(filepath.WalkDir(s.Dir(), func(path string, entry fs.DirEntry, err error) error { // the store, the history and all logs
+		if err == nil && entry.Type().IsRegular() {
+			var data []byte
+			data, err = os.ReadFile(path)
+			shown += string(data)
+		}
+		return err
+	}))
+	if at := strings.Index(shown, "s3cret"); at >= 0 {
+		t.Errorf("the credentials are in %q", shown[max(0, at-200):at+20])
+	}
+	if !strings.Contains(shown, "bad token: Bearer ******") {
+		t.Error("the refusal has not arrived")
+	}
+}

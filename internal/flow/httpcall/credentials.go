@@ -1,0 +1,100 @@
+package httpcall
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/flowdef/place"
+)
+
+// MaxCredentials is the size of the largest file that CREDS can name.
+const MaxCredentials = 32 << 10
+
+// minSecret is the length from which a word of a credential is hidden in an error response.
+const minSecret = 6
+
+// CheckCredentials reports whether the file of CREDS could be used now.
+func (c *Client) CheckCredentials() error {
+	_, err := c.credentialsFor(c.node.Places.Home())
+	return err
+}
+
+// credentialsFor reads the headers of CREDS. Only the server of the node's own URL gets them, and never in the clear over a network.
+func (c *Client) credentialsFor(u *url.URL) (http.Header, error) {
+	safe := u.Scheme == "https" || place.IsLoopback(u.Hostname())
+	if c.node.Credentials == "" || c.env.Transport != nil || !c.node.Places.IsHome(u) || !safe {
+		return nil, nil
+	}
+	file, err := c.env.ReadCredentials(c.node.Credentials)
+	var header http.Header
+	if err == nil {
+		header, err = parseCredentials(file)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("CREDS(%s): %w", c.node.Credentials, err)
+	}
+	return header, nil
+}
+
+// parseCredentials reads lines of the form "Name: value". Its errors quote nothing of the file.
+func parseCredentials(file []byte) (http.Header, error) {
+	if len(file) > MaxCredentials {
+		return nil, fmt.Errorf("the file is longer than %d bytes", MaxCredentials)
+	}
+	header := http.Header{}
+	for i, line := range strings.Split(textfile.Normalize(file), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		name, value, _ := strings.Cut(line, ":")
+		if value = strings.TrimSpace(value); value == "" || addHeader(header, name, value) != nil {
+			return nil, fmt.Errorf("line %d is not of the form Name: value", i+1)
+		}
+		if isReserved(name) {
+			return nil, fmt.Errorf("line %d has a header that belongs to the connection", i+1)
+		}
+	}
+	if len(header) == 0 {
+		return nil, errors.New("the file has no header line")
+	}
+	return header, nil
+}
+
+// hideCredentials removes the headers that repeat credentials. A refusal often quotes what it refuses, so there the secrets are also
+// overwritten wherever they appear. A successful response is data, and stays as it is.
+func (r *Response) hideCredentials(credentials http.Header) {
+	for name, values := range credentials {
+		r.Header.Del(name)
+		if r.Succeeded() {
+			continue
+		}
+		for _, value := range values {
+			r.hide(value[strings.LastIndexAny(value, " \t")+1:]) // without a scheme such as Bearer
+		}
+	}
+}
+
+func (r *Response) hide(secret string) {
+	if len(secret) < minSecret {
+		return
+	}
+	mask := strings.Repeat("*", len(secret))
+	r.Line = strings.ReplaceAll(r.Line, secret, mask)
+	for _, values := range r.Header {
+		for i := range values {
+			values[i] = strings.ReplaceAll(values[i], secret, mask)
+		}
+	}
+	for rest := r.Body; ; {
+		at := bytes.Index(rest, []byte(secret))
+		if at < 0 {
+			return
+		}
+		rest = rest[at+copy(rest[at:], mask):]
+	}
+}
