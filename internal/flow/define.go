@@ -300,7 +300,7 @@ func (ed *editor) submit() *attr.Reply {
 	putAll(ed.request.Change(), objects, ed.changes)
 	ed.markUnfinished()
 	ed.endStop()
-	return ed.request.Submit(command.WithWarnings(ed.request.Success(ed.title), ed.warnOfLostFanIns()))
+	return ed.request.Submit(command.WithWarnings(ed.request.Success(ed.title), slices.Concat(ed.warnOfLostFanIns(), ed.warnOfLostRequests())))
 }
 
 // putAll gives latched objects their definitions, and deletes those that have none.

@@ -1,6 +1,8 @@
 package flow
 
 import (
+	"slices"
+
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
@@ -125,7 +127,8 @@ func (p *prepared) attachCallers() {
 	for _, c := range p.callers {
 		c.connect(&p.found)
 	}
-	if legs := p.legs(); len(legs) > 0 {
+	legs := p.legs()
+	if len(legs) > 0 {
 		err := p.lease.define(p.engine.missingRequestQueue())
 		if err == nil {
 			err = p.engine.requests.load(p.lease.session)
@@ -133,5 +136,9 @@ func (p *prepared) attachCallers() {
 		if err != nil {
 			p.found.Errorf(legs[0].node.Name, "%v", err)
 		}
+	}
+	gone := func(id mqi.ID) bool { return !slices.ContainsFunc(legs, func(c *caller) bool { return c.id == id }) }
+	if text := p.engine.describeLostRequests(p.graph.Name, gone); text != "" {
+		p.found.Warnf("", "", "%s", text)
 	}
 }

@@ -288,7 +288,8 @@ func TestRequestsOfAChangedNode(t *testing.T) {
 	for name, script := range map[string]string{"deleted": "DELETE FLOW(FO)", "renamed": flowScript("FO", renamed), "moved": flowScript("FO", moved)} {
 		scenario(t, name+" by commands", func(r *rig) {
 			r.leaveRequests()
-			r.mqsc(script)
+			out := r.mqsc(script)
+			r.equal("a warning", strings.Contains(out, "2 waiting HTTP requests have lost their node"), name != "moved")
 			r.pass(60)
 			r.want("O.OUT", "A=502", "A=502")
 			r.called(0)

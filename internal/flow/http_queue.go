@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -187,6 +188,32 @@ func (e *Engine) answerOrphansOf(node mqi.ID) {
 	if err != nil && e.running.Err() == nil {
 		e.qm.Log().Warn().Err(err).Msg("cannot answer the HTTP requests of a removed node yet")
 	}
+}
+
+// describeLostRequests says what becomes of the requests of a flow's nodes that are gone. It is blank if there are none.
+func (e *Engine) describeLostRequests(flow string, gone func(node mqi.ID) bool) string {
+	var count int64
+	for id, waiting := range e.waitingRequests() {
+		if httpcall.FlowID(id) == httpcall.FlowID(httpcall.NodeID(flow, "")) && gone(id) {
+			count += waiting
+		}
+	}
+	return either(count == 0, "", fmt.Sprintf("%d waiting HTTP requests have lost their node; unless it is defined again, "+
+		"they get the status 502 instead of being sent", count))
+}
+
+// warnOfLostRequests is for DELETE FLOW and DELETE FNODE. After DEFINE FLOW the script may define the nodes again, so START FLOW warns.
+func (ed *editor) warnOfLostRequests() []attr.Message {
+	if ed.cmd.Verb != "DELETE" || ed.key.Class != graph.ClassFlow && ed.key.Class != graph.ClassNode {
+		return nil
+	}
+	deleted := func(id mqi.ID) bool {
+		return ed.key.Class == graph.ClassFlow || id == httpcall.NodeID(ed.owner, ed.cmd.Name)
+	}
+	if text := ed.describeLostRequests(ed.owner, deleted); text != "" {
+		return []attr.Message{{ID: msgWarning, Inserts: []string{text}}}
+	}
+	return nil
 }
 
 // stoppedLegFindings names the stopped flows whose requests wait.

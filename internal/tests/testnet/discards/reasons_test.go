@@ -224,6 +224,17 @@ START FLOW(WEB)`)
 		post(t, n, "/flows/a", "x")
 		n.PutMessage("Q", n.Get("HELD"))
 	})},
+	discard.FlowRequestLate: {defined, onOne(func(_ *testing.T, n *testnet.Node) {
+		startFlow(n, "", `DEFINE FNODE(NEXT) FLOW(F) NTYPE(AGGRCTL) AGGRNAME(A) TIMEOUT(1)
+DEFINE QLOCAL(ANSWER)
+DEFINE FNODE(CALL) FLOW(F) NTYPE(HTTPREQ) URL('https://supplier.invalid') REPLYQ(ANSWER) FOLDER('Reply')
+DEFINE FWIRE(F) FROM(NEXT) TO(CALL)`)
+		n.MQSC("ALTER QLOCAL(SYSTEM.BROKER.HTTP.REQUEST) GET(DISABLED)")
+		n.Put("Q", "x")
+		n.WaitFor("DISPLAY FLSTATUS(F) ALL", "WAITING(1)")
+		time.Sleep(time.Second)
+		n.MQSC("ALTER QLOCAL(SYSTEM.BROKER.HTTP.REQUEST) GET(ENABLED)")
+	})},
 	discard.FlowResolved: {asked, onOne(func(_ *testing.T, n *testnet.Node) {
 		startFlow(n, "", `DEFINE FNODE(NEXT) FLOW(F) NTYPE(AGGRCTL) AGGRNAME(A)
 DEFINE QLOCAL(ASK)
