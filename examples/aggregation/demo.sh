@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A four-leg booking with a timeout, a late reply and a kill -9. qmgrd and runmqsc must be in PATH.
+# A four-leg booking with a timeout, a late reply, a kill -9 and a web service. qmgrd and runmqsc must be in PATH.
 set -eu -o pipefail
 cd "$(dirname "$0")"
 QMGRD_DATA=$(mktemp -d)
@@ -46,3 +46,19 @@ kill -9 "$(qmgrd status DEMO --json | sed 's/.*"pid":\([0-9]*\).*/\1/')"
 retry qmgrd start DEMO --detach
 mqsc 'START FLOW(TAXI)' >/dev/null
 expect BOOKING.DONE complete
+
+step 'The hotel becomes a web service on the HTTPS port, and an HTTPREQ node calls it'
+qmgrd stop DEMO -w >/dev/null
+qmgrd user add DEMO agency <<<demo-secret >/dev/null
+mkdir -m 700 "$QMGRD_DATA/DEMO/credentials"
+printf 'Authorization: Basic %s\nibm-mq-rest-csrf-token: 1\n' "$(printf agency:demo-secret | base64)" >"$QMGRD_DATA/DEMO/credentials/hotel"
+printf 'SSL:\n   HTTPSKeyStore=%s\n' "$QMGRD_DATA/DEMO/https/tls.crt" >>"$QMGRD_DATA/DEMO/qm.ini"
+qmgrd start DEMO --detach --http 127.0.0.1:0 >/dev/null
+runmqsc -f webservice.mqsc --var "ADDRESS=$(qmgrd status DEMO --json | sed 's/.*"http":"\([^"]*\)".*/\1/')" DEMO >/dev/null
+book '<Id>4</Id>'
+expect BOOKING.DONE HOTEL-4
+
+step 'It answers with status 404, which the fan-in tests'
+mqsc 'STOP FLOW(HOTEL)' >/dev/null
+book '<Id>5</Id>'
+expect BOOKING.DONE failed

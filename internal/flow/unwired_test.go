@@ -61,7 +61,7 @@ func TestEveryExampleFlowStarts(t *testing.T) {
 		for _, name := range scripts {
 			text, err := os.ReadFile(name)
 			r.check(err)
-			out := r.mqsc(strings.ReplaceAll(string(text), "SRCFILE('", "SRCFILE('"+folder))
+			out := r.mqsc(strings.NewReplacer("SRCFILE('", "SRCFILE('"+folder, "+ADDRESS+", "localhost").Replace(string(text)))
 			r.equal("a missing wire in "+name, strings.Contains(out, "no wire leads"), false)
 		}
 		r.equal("running flows", strings.Count(r.mqsc("DISPLAY FLSTATUS(*)"), "STATUS(RUNNING)"), 8)

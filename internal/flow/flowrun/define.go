@@ -69,6 +69,7 @@ func (r *runner) define() error {
 			d.errs = append(d.errs, fmt.Errorf("the scripts define no queue %s for a back end to read", b.Queue))
 		}
 	}
+	d.errs = append(d.errs, r.checkServices()...)
 	if len(d.errs) == 0 {
 		d.startFlows()
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -196,7 +195,7 @@ func (r *runner) post(in Input) error {
 	r.add(&entry{head: name + " (input)"})
 	go func() {
 		w := &response{header: http.Header{}, status: http.StatusOK}
-		r.engine.ServeFlow(w, request, strings.TrimPrefix(request.URL.Path, "/flows"), auth.System(user))
+		r.serve(w, request)
 		r.awaitTurn(name, true)
 		r.add(&entry{head: fmt.Sprintf("%s status=%d%s", name, w.status, describeHeader(w.header)), lines: bodyLines(w.Bytes()),
 			isFault: w.status == http.StatusInternalServerError})

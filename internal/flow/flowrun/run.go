@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -57,6 +58,7 @@ type Spec struct {
 	Env      map[string]string
 	Inputs   []Input
 	BackEnds []BackEnd
+	Services []Service
 	Now      time.Time
 	For      time.Duration // 0 runs until settleTime after the last input, reply or deadline
 	Steps    Steps
@@ -93,7 +95,9 @@ type runner struct {
 	lastID       uint64
 	lastDue      time.Duration // the latest input, reply or deadline
 	aggregations []*aggregation
-	answered     map[string]int // requests, by the queue of a back end
+	answered     map[string]int // requests, by the queue of a back end or the URL of a service
+	calls        []string       // the method and URL of each HTTP call in progress
+	keys         map[string]int // the numbers of the Idempotency-Keys of steps
 	seeds        map[string]uint64
 	warned       map[string]bool
 	transcript
@@ -120,7 +124,7 @@ func RunInBubble(spec Spec) *Result {
 	defer end()
 	r := &runner{Spec: spec, ctx: ctx, clock: newClock(spec.Now), wake: make(chan struct{}, 1), prefixes: map[string]string{},
 		sources: map[string]string{}, answered: map[string]int{}, seeds: map[string]uint64{},
-		warned: map[string]bool{}, accountBudget: maxAccountWork}
+		warned: map[string]bool{}, keys: map[string]int{}, accountBudget: maxAccountWork}
 	r.ids = newIdentifiers(&spec)
 	if err := r.open(); err != nil {
 		return &Result{Err: err}
@@ -147,7 +151,7 @@ func RunInBubble(spec Spec) *Result {
 }
 
 func (r *runner) open() (err error) {
-	r.engine = flow.New(flow.Options{Identity: auth.System(user), Spy: r, Observer: r,
+	r.engine = flow.New(flow.Options{Identity: auth.System(user), Spy: r, Observer: r, HTTP: httpcall.Environment{Transport: r.transportOf},
 		LookupEnv: func(name string) (string, bool) {
 			value, found := r.Env[name]
 			return value, found
@@ -328,6 +332,9 @@ func (r *runner) conclude() (err error) {
 		} else if busy {
 			err = fmt.Errorf("flow %s has not finished its message after %v; does it wait without limit?", reach.Flow, r.clock.elapsed())
 		}
+	}
+	for _, call := range r.calls {
+		r.addLocked(&entry{atEnd: true, head: call + " has no answer yet"})
 	}
 	for _, a := range r.aggregations {
 		r.addLocked(&entry{atEnd: true, head: "aggregation " + a.name + " is still open" + a.lacks()})

@@ -6,7 +6,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
-	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -24,8 +23,7 @@ type thread struct {
 // Watch implements flow.Spy.
 func (r *runner) Watch(flow, owner string) flow.Watcher {
 	t := &thread{runner: r, flow: flow, owner: owner, lines: map[esql.Line]int64{}}
-	def := r.qm.Definitions(graph.Key(flow, owner), graph.ClassNode)[0]
-	t.isTimer = def.Get("NTYPE") == "TIMER"
+	t.isTimer = r.nodeOf(flow, owner).Type == "TIMER"
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.threads = append(r.threads, t)

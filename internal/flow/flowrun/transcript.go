@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -101,6 +102,7 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 		show(true, "deadletter=%d for=%s", dead.Reason, dead.DestQName)
 	}
 	properties, body, _ := mqi.SplitProps(&md, body, false) // a malformed header stays in the body
+	response, body := message.CutResponse(&md, body)
 	show(!md.MsgID.IsZero(), "msgid=%X", md.MsgID[:])
 	show(!md.CorrelID.IsZero(), "correlid=%X", md.CorrelID[:])
 
@@ -121,6 +123,9 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 	show(md.Feedback != 0, "feedback=%d", md.Feedback)
 	show(md.Format != mqi.MQFMT_STRING, "format=%q", md.Format)
 	show(md.CodedCharSetID > 0 && md.CodedCharSetID != 1208, "ccsid=%d", md.CodedCharSetID)
+	for _, field := range response {
+		show(field.Name == message.StatusCodeField, "status=%s", field.Value)
+	}
 	for _, p := range properties {
 		value, _ := p.Value.Convert(mqi.MQTYPE_STRING)
 		if p.Value.Type == mqi.MQTYPE_BYTE_STRING {
@@ -139,7 +144,7 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 	r.addLocked(e)
 }
 
-// describeHeader lists the headers of a web reply, except those that the server always adds.
+// describeHeader lists the headers of a web reply or a call, except those that the server always adds.
 func describeHeader(header http.Header) (text string) {
 	always := strings.Fields("Content-Length Content-Security-Policy X-Content-Type-Options Cache-Control")
 	for _, name := range slices.Sorted(maps.Keys(header)) {
@@ -288,6 +293,9 @@ func newIdentifiers(spec *Spec) identifiers {
 	}
 	for _, b := range spec.BackEnds {
 		ids.given = append(ids.given, b.Body)
+	}
+	for _, s := range spec.Services {
+		ids.given = append(ids.given, s.Body)
 	}
 	return ids
 }

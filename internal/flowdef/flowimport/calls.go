@@ -169,6 +169,11 @@ func (f *Flow) pairRequests() {
 var (
 	setsURL     = lazy.Regexp(`^[^=]*\b(RequestURL|X-Original-HTTP-URL)"?\s*=`)
 	userContext = lazy.Regexp(`\bUserContext\b`)
+	setsField   = lazy.Regexp(`^[^=]*\bOutputLocalEnvironment\.Destination\.HTTP\.((?:RequestLine\.)?\w+)[^=]*=`)
+
+	// knownFields of LocalEnvironment.Destination.HTTP are read by a node, or have their own warning.
+	knownFields = strings.Fields(`RequestURL QueryString Parameters Timeout RequestLine RequestLine.Method RequestLine.RequestURI
+		RequestIdentifier ReplyStatusCode UserContext`)
 )
 
 // warnOfCalls names what the other nodes of a flow expect of its calls, and will not get.
@@ -189,6 +194,9 @@ func (f *Flow) warnOfCalls(nodes []*flatNode) {
 		at := Position{line.File, line.Number, 1}
 		if calls && setsURL().MatchString(text) {
 			f.Problems.warnf(at, "a URL that ESQL sets must be on the server of the HTTPREQ node's URL; name other servers in its ALLOW")
+		}
+		if set := setsField().FindStringSubmatch(text); calls && set != nil && !slices.Contains(knownFields, set[1]) {
+			f.Problems.warnf(at, "an HTTPREQ node does not read Destination.HTTP.%s", set[1])
 		}
 		if isAsync && userContext().MatchString(text) {
 			f.Problems.warnf(at, "UserContext is not carried from an asynchronous request to its response")

@@ -34,6 +34,7 @@ func TestCallsAndTimersNameWhatDiffers(t *testing.T) {
 		{call(`requestCompressionType="gzip"`), "requestCompressionType is ignored", false},
 		{call(``) + node("WSInput", "web", `URLSpecifier="/a"`), "HTTPInputHeader is not forwarded", false},
 		{call(``), "m.esql:3:1: warning: a URL that ESQL sets", false},
+		{call(``), "m.esql:5:1: warning: an HTTPREQ node does not read Destination.HTTP.ProxyURL", false},
 		{node("WSRequest", "h", `URLSpecifier="[iib.user-hotel-url]/rooms"`), "--var hotel_url=VALUE", false},
 		{call(`useWholeInputMsgAsRequest="false" requestMsgLocationInTree="InputRoot.a"`), "requestMsgLocationInTree", true},
 		{call(`replaceInputMsgWithHTTPError="false" errorMsgLocationInTree="OutputRoot.a"`), "errorMsgLocationInTree", true},
@@ -47,7 +48,8 @@ func TestCallsAndTimersNameWhatDiffers(t *testing.T) {
 	} {
 		r := importArchive(t, tree{"F.msgflow": flowXML(input, compute, c.part, wire("in", "c"), wire("c", "h")),
 			"m.esql": module("SET Environment.url = InputLocalEnvironment.Destination.HTTP.RequestURL;\n" +
-				"SET OutputLocalEnvironment.Destination.HTTP.RequestURL = 'x';\nSET OutputLocalEnvironment.Destination.HTTP.UserContext = X'01';")})
+				"SET OutputLocalEnvironment.Destination.HTTP.RequestURL = 'x';\nSET OutputLocalEnvironment.Destination.HTTP.UserContext = X'01';\n" +
+				"SET OutputLocalEnvironment.Destination.HTTP.ProxyURL = 'x';")})
 		wantAll(t, r.Problems, c.want)
 		if (len(r.LeftOut) > 0) != c.refused || strings.Contains(fmt.Sprint(r.Problems), "m.esql:2:") {
 			t.Errorf("%s gave %v", c.part, r.Problems)

@@ -112,7 +112,7 @@ var ignoredBecause = map[string]string{
 	"faultFormat": "; faults are JSON",
 	"protocol":    verifiedTLS, "hostnameChecking": verifiedTLS, "allowedCiphers": verifiedTLS,
 	"followRedirection":   "; a status of 3xx is an error",
-	"httpProxyLocation":   "; the environment of the queue manager chooses the proxy",
+	"httpProxyLocation":   "; only the queue manager's HTTPS_PROXY can name a proxy",
 	"retryMechanism":      "; a failed call goes to the Failure terminal at once",
 	"securityProfileName": "; to send credentials, give the node CREDS",
 	"uniqueIdentifier":    "; TimeoutRequest.Identifier is the name of the node",

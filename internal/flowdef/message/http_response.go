@@ -62,10 +62,22 @@ func storedResponse(root *esql.Node) string {
 	return strings.TrimRight(string(data), " ")
 }
 
-// showResponse appends HTTPResponseHeader if the message is an HTTP response, and reports whether it is.
-func showResponse(root *esql.Node) bool {
-	var fields []HTTPField
-	for rest := storedResponse(root); rest != ""; {
+// CutResponse removes an MQRFH2 that has only the folder of an HTTP response, and makes md describe the body.
+// It returns no fields and the whole data if there is no such header.
+func CutResponse(md *mqi.MD, data []byte) (fields []HTTPField, body []byte) {
+	if md.Format != mqi.MQFMT_RF_HEADER_2 {
+		return nil, data
+	}
+	h, body, err := mqi.ParseRFH2(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID})
+	if err != nil || len(h.Folders) != 1 || !strings.HasPrefix(h.Folders[0], "<"+responseFolder+">") {
+		return nil, data
+	}
+	md.Format, md.Encoding, md.CodedCharSetID = h.Format, h.Encoding, h.CodedCharSetID
+	return decodeResponseFolder(h.Folders[0]), body
+}
+
+func decodeResponseFolder(text string) (fields []HTTPField) {
+	for rest := text; rest != ""; {
 		var line string
 		_, rest, _ = strings.Cut(rest, "<Field>")
 		line, rest, _ = strings.Cut(rest, "</Field>")
@@ -73,6 +85,12 @@ func showResponse(root *esql.Node) bool {
 			fields = append(fields, HTTPField{name, value})
 		}
 	}
+	return fields
+}
+
+// showResponse appends HTTPResponseHeader if the message is an HTTP response, and reports whether it is.
+func showResponse(root *esql.Node) bool {
+	fields := decodeResponseFolder(storedResponse(root))
 	if len(fields) > 0 {
 		AddResponseHeader(root, fields)
 	}

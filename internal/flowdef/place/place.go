@@ -185,10 +185,18 @@ func (r *Rules) Check(text string) (*url.URL, error) {
 }
 
 func (r *Rules) names(u *url.URL) bool {
-	return r.IsHome(u) || slices.ContainsFunc(r.allowed, func(entry *url.URL) bool {
-		prefix, path := segments(entry), segments(u)
-		return sameServer(u, entry) && len(path) >= len(prefix) && slices.Equal(path[:len(prefix)], prefix)
-	})
+	return r.IsHome(u) || slices.ContainsFunc(r.allowed, func(entry *url.URL) bool { return IsBelow(u, entry) })
+}
+
+// IsBelow reports whether u is on the server of another URL, and its path begins with the segments of that one's.
+func IsBelow(u, other *url.URL) bool {
+	prefix, path := segments(other), segments(u)
+	return sameServer(u, other) && len(path) >= len(prefix) && slices.Equal(path[:len(prefix)], prefix)
+}
+
+// NamesServer reports whether the node may call some path on the server of u.
+func (r *Rules) NamesServer(u *url.URL) bool {
+	return r.IsHome(u) || slices.ContainsFunc(r.allowed, func(entry *url.URL) bool { return sameServer(u, entry) })
 }
 
 // Covers reports whether r names every place that other does.

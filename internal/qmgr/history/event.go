@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
@@ -88,6 +89,9 @@ func (e *Event) words(op Op) string {
 	}
 	if (op == Clear || op == Discard) && e.MsgID == "" {
 		b.WriteString(textwrap.Counted(e.Count, "message") + " ")
+	}
+	if e.Queue == objdef.HTTPRequestQueue && e.MsgID != "" && !e.Reply { // a get does not show that the call was made, or how it ended
+		b.WriteString("HTTP request ")
 	}
 	b.WriteString(verbs[op][0])
 	add(verbs[op][1], e.Queue)

@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun"
 	"github.com/qmgrd/qmgrd/internal/flow/flowrun/casefile"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -69,28 +72,61 @@ func readCaseFile(e *cli.Env, path string) ([]byte, error) {
 type messageOption struct {
 	target, file, suffix string
 	delay                time.Duration
+	status               int // of a web service
 }
 
 var (
 	delayNames    = map[string]string{"put": "at", "replay": "at", "post": "at", "reply": "after"}
-	messageSyntax = lazy.Regexp(`^([^=]+)=(.+?)(,(\w+)=([^,=]*))?$`)
-	webSyntax     = lazy.Regexp(`^(/.*?)=([^=]+?)(,(\w+)=([^,=]*))?$`) // the path may have a query
+	messageSyntax = lazy.Regexp(`^([^=]+)=(.+?)((?:,\w+=[^,=]*)*)$`)
+	webSyntax     = lazy.Regexp(`^(/.*?)=([^=]+?)((?:,\w+=[^,=]*)*)$`) // the path may have a query
 )
 
+func isURL(target string) bool { return strings.Contains(target, "://") }
+
 func parseMessageOption(o runOption) (m messageOption, err error) {
-	syntax, target := messageSyntax, "QUEUE"
+	syntax, usage := messageSyntax, fmt.Errorf("write QUEUE=FILE or QUEUE=FILE,%s=3s", delayNames[o.name])
+	isService := o.name == "reply" && isURL(o.value)
 	if o.name == "post" {
-		syntax, target = webSyntax, "/PATH"
+		syntax, usage = webSyntax, errors.New("write /PATH=FILE or /PATH=FILE,at=3s")
+	} else if isService {
+		usage = errors.New("write URL=FILE or URL=FILE,after=3s,status=503, with a URL that has no query")
 	}
 	parts := syntax().FindStringSubmatch(o.value)
-	if delayNames[o.name] == "" || parts == nil || parts[3] != "" && parts[4] != delayNames[o.name] {
-		return m, fmt.Errorf("write %s=FILE or %[1]s=FILE,%s=3s", target, delayNames[o.name])
+	if delayNames[o.name] == "" || parts == nil {
+		return m, usage
 	}
-	m = messageOption{target: parts[1], file: parts[2], suffix: parts[3]}
-	if m.suffix != "" {
-		m.delay, err = parseVirtualTime(parts[5])
+	m = messageOption{target: parts[1], file: parts[2], suffix: parts[3], status: http.StatusOK}
+	for _, setting := range strings.Split(m.suffix, ",")[1:] {
+		switch name, value, _ := strings.Cut(setting, "="); {
+		case strings.Count(m.suffix, ","+name+"=") > 1:
+			return m, usage
+		case name == delayNames[o.name]:
+			m.delay, err = parseVirtualTime(value)
+		case name == "status" && isService:
+			if m.status, err = strconv.Atoi(value); err != nil || m.status < 200 || m.status > 599 {
+				err = errors.New("write a status from 200 to 599")
+			}
+		default:
+			return m, usage
+		}
+		if err != nil {
+			return m, err
+		}
 	}
-	return m, err
+	if isService && strings.Contains(m.target, "?") {
+		return m, usage
+	}
+	return m, nil
+}
+
+// addService adds a web service at a URL.
+func addService(spec *flowrun.Spec, address string, s flowrun.Service) (err error) {
+	if strings.ContainsAny(address, "*?{}") {
+		return errors.New("write the URL without a wildcard, parameter or query; it matches every path below its own")
+	}
+	s.URL, err = place.Parse(address)
+	spec.Services = append(spec.Services, s)
+	return err
 }
 
 func parseVirtualTime(text string) (time.Duration, error) {
@@ -129,7 +165,12 @@ func (r *flowRun) apply(spec *flowrun.Spec, o runOption) (err error) {
 	switch o.name {
 	case "put", "replay", "post", "reply":
 		return r.addMessages(spec, o)
+	case "refuse":
+		return addService(spec, o.value, flowrun.Service{Refuses: true})
 	case "silent":
+		if isURL(o.value) {
+			return addService(spec, o.value, flowrun.Service{Silent: true})
+		}
 		spec.BackEnds = append(spec.BackEnds, flowrun.BackEnd{Queue: o.value, Silent: true})
 	case "now":
 		spec.Now, err = parseStart(o.value)
@@ -183,6 +224,9 @@ func (r *flowRun) addMessages(spec *flowrun.Spec, o runOption) error {
 	case "post":
 		spec.Inputs = append(spec.Inputs, flowrun.Input{Path: m.target, Body: body, At: m.delay})
 	case "reply":
+		if isURL(m.target) {
+			return addService(spec, m.target, flowrun.Service{Status: m.status, Body: body, After: m.delay})
+		}
 		spec.BackEnds = append(spec.BackEnds, flowrun.BackEnd{Queue: m.target, Body: body, After: m.delay})
 	case "replay":
 		return addCaptured(spec, m, body)
