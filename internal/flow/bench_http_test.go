@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +18,13 @@ import (
 
 // startLegs starts an aggregation with a leg for each letter. They call a URL, or if that is blank, use a flow that echoes from queue R.A.
 func startLegs(b *testing.B, url, legs string) server {
-	s, items := startServer(b), "IN MQINPUT QNAME(F.IN) DOMAIN(XMLNSC); CTL AGGRCTL AGGRNAME(T); IN > CTL"
+	s := startServer(b)
+	s.defineLegs(url, legs)
+	return s
+}
+
+func (s server) defineLegs(url, legs string) {
+	items := "IN MQINPUT QNAME(F.IN) DOMAIN(XMLNSC); CTL AGGRCTL AGGRNAME(T); IN > CTL"
 	leg := "; # HTTPREQ URL('" + url + "') DOMAIN(XMLNSC) REPLYQ(F.REPLY) FOLDER(#); CTL > #"
 	if url == "" {
 		leg = "; # MQOUTPUT QNAME(R.A) REQUEST(YES) REPLYQ(F.REPLY); #R AGGRREQ FOLDER(#); CTL > # > #R"
@@ -26,7 +33,6 @@ func startLegs(b *testing.B, url, legs string) server {
 		items += strings.ReplaceAll(leg, "#", string(name))
 	}
 	s.run(fixtureObjects() + flowScript("BACK", backEnds) + flowScript("FI", fanIn(0)) + flowScript("FO", items))
-	return s
 }
 
 // BenchmarkThreeSlowLegs measures a booking whose three web services take 200 ms each. The target is 250 ms.
@@ -73,19 +79,27 @@ func BenchmarkFourLegs(b *testing.B) {
 	b.ReportMetric(elapsed[1]/elapsed[0], "time-ratio")
 }
 
-// BenchmarkWaitingRequests measures the memory that 10,000 requests for a hanging web service add, with their aggregations. The target is
-// 20 MiB.
+// BenchmarkWaitingRequests measures the live heap that 10,000 requests for a hanging web service add, with their aggregations. The target
+// is 20 MiB. The resident memory of a process would mostly show the garbage of the fan-outs.
 func BenchmarkWaitingRequests(b *testing.B) {
 	const n = 10_000
 	hanging := newBackEnd(b, nil, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		<-r.Context().Done()
 	})
-	s := startLegs(b, hanging.URL, "A")
-	before := s.AnonymousMiB()
+	liveMiB := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc+stats.StackInuse) / (1 << 20)
+	}
+	s := server{testnet.Start(b, "QM1", testnet.Options{}), b}
+	s.defineLegs(hanging.URL, "A")
+	before := liveMiB()
 	for first := 1; first <= n; first += 1000 {
 		s.PutMessage("F.IN", numberedBookings(first, 1000)...)
 	}
 	s.WaitFor("DISPLAY FLSTATUS(FO) ALL", fmt.Sprintf("WAITING(%d)", n))
-	b.ReportMetric(float64(s.AnonymousMiB()-before), "added-MiB")
+	b.ReportMetric(liveMiB()-before, "added-MiB")
 }
