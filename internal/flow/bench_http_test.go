@@ -79,27 +79,35 @@ func BenchmarkFourLegs(b *testing.B) {
 	b.ReportMetric(elapsed[1]/elapsed[0], "time-ratio")
 }
 
-// BenchmarkWaitingRequests measures the live heap that 10,000 requests for a hanging web service add, with their aggregations. The target
-// is 20 MiB. The resident memory of a process would mostly show the garbage of the fan-outs.
+// BenchmarkWaitingRequests measures the live heap that 10,000 requests for a hanging web service add: alone, for which the target is
+// 20 MiB, and each with an open aggregation. The resident memory of a process would mostly show the garbage of the flow.
 func BenchmarkWaitingRequests(b *testing.B) {
 	const n = 10_000
 	hanging := newBackEnd(b, nil, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		<-r.Context().Done()
 	})
-	liveMiB := func() float64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.GC() // empties the pools
-		runtime.ReadMemStats(&stats)
-		return float64(stats.HeapAlloc+stats.StackInuse) / (1 << 20)
+	for _, kind := range []string{"alone", "aggregated"} {
+		b.Run(kind, func(b *testing.B) {
+			s := server{testnet.Start(b, "QM1", testnet.Options{}), b}
+			s.defineLegs(hanging.URL, "A")
+			if kind == "alone" {
+				s.run(flowScript("FO", "IN MQINPUT QNAME(F.IN); IN > A; A HTTPREQ URL('"+hanging.URL+"') REPLYQ(F.REPLY)"))
+			}
+			before := liveMiB()
+			for first := 1; first <= n; first += 1000 {
+				s.PutMessage("F.IN", numberedBookings(first, 1000)...)
+			}
+			s.WaitFor("DISPLAY FLSTATUS(FO) ALL", fmt.Sprintf("WAITING(%d)", n))
+			b.ReportMetric(liveMiB()-before, "added-MiB")
+		})
 	}
-	s := server{testnet.Start(b, "QM1", testnet.Options{}), b}
-	s.defineLegs(hanging.URL, "A")
-	before := liveMiB()
-	for first := 1; first <= n; first += 1000 {
-		s.PutMessage("F.IN", numberedBookings(first, 1000)...)
-	}
-	s.WaitFor("DISPLAY FLSTATUS(FO) ALL", fmt.Sprintf("WAITING(%d)", n))
-	b.ReportMetric(liveMiB()-before, "added-MiB")
+}
+
+func liveMiB() float64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the pools
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc+stats.StackInuse) / (1 << 20)
 }

@@ -112,7 +112,8 @@ func killWebBookings(t *testing.T, onActive func(step func(*testnet.Node)), kill
 	onActive(func(n *testnet.Node) {
 		s := server{n, t}
 		s.awaitDepth("O.OUT", kills*perKill)
-		for _, queues := range []string{"F.*", "R.*", requestQueue, stateQueues, "O.UNK", "O.TMO", "BO", "DLQ"} { // a second response is unknown
+		// A second response for a folder would be an unknown reply.
+		for _, queues := range []string{"F.*", "R.*", requestQueue, stateQueues, "O.UNK", "O.TMO", "BO", "DLQ"} {
 			s.awaitEmpty(queues)
 		}
 		checkWebBookings(t, s, seen, kills*perKill)

@@ -18,8 +18,10 @@ const (
 	requestQueue = objdef.HTTPRequestQueue
 	// statuses writes the folders of an aggregated message as "A=200 B=502".
 	statuses = `DECLARE line CHARACTER ''; FOR reply AS InputRoot.ComIbmAggregateReplyBody.*[] DO
-		SET line = line || FIELDNAME(reply) || '=' || COALESCE(CAST(reply.HTTPResponseHeader."X-Original-HTTP-Status-Code" AS CHARACTER), 'MQ') || ' ';
-		END FOR; SET OutputRoot.MQMD.CorrelId = InputRoot.Properties.ReplyIdentifier; SET OutputRoot.BLOB.BLOB = CAST(TRIM(line) AS BLOB CCSID 1208);`
+		SET line = line || FIELDNAME(reply) || '=' ||
+			COALESCE(CAST(reply.HTTPResponseHeader."X-Original-HTTP-Status-Code" AS CHARACTER), 'MQ') || ' ';
+		END FOR; SET OutputRoot.MQMD.CorrelId = InputRoot.Properties.ReplyIdentifier;
+		SET OutputRoot.BLOB.BLOB = CAST(TRIM(line) AS BLOB CCSID 1208);`
 	showStatuses = "MAP COMPUTE MODULE(Statuses); TMAP COMPUTE MODULE(Statuses)"
 )
 
@@ -73,7 +75,8 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 	})
 	scenario(t, "a folder has the response's domain and headers", func(r *rig) {
 		r.web.always(200, `{"price":"7"}`, "X-Odd", `<a b="c">&amp;</Field>é😀`)
-		r.showModule(`InputRoot.ComIbmAggregateReplyBody.A.JSON.Data.price || InputRoot.ComIbmAggregateReplyBody.A.HTTPResponseHeader."X-Odd"`)
+		r.showModule(`InputRoot.ComIbmAggregateReplyBody.A.JSON.Data.price ||
+			InputRoot.ComIbmAggregateReplyBody.A.HTTPResponseHeader."X-Odd"`)
 		r.module("COMPUTE", "Strip", "SET OutputRoot = InputRoot; DELETE FIELD OutputRoot.MQRFH2;")
 		r.flow("FO", webFanOut(0), strings.Replace(webNode("A", ""), "XMLNSC", "JSON", 1), webLeg("B", ""))
 		for _, step := range []string{"PASSTHRU", "COMPUTE MODULE(Strip)"} {
@@ -285,7 +288,9 @@ func TestRequestsOfAChangedNode(t *testing.T) {
 		r.flow("FO", webFanOut(0))
 		r.want("O.OUT", "A=200", "A=200")
 	})
-	for name, script := range map[string]string{"deleted": "DELETE FLOW(FO)", "renamed": flowScript("FO", renamed), "moved": flowScript("FO", moved)} {
+	for name, script := range map[string]string{
+		"deleted": "DELETE FLOW(FO)", "renamed": flowScript("FO", renamed), "moved": flowScript("FO", moved),
+	} {
 		scenario(t, name+" by commands", func(r *rig) {
 			r.leaveRequests()
 			out := r.mqsc(script)
@@ -307,7 +312,8 @@ func TestRequestsOfAChangedNode(t *testing.T) {
 	}
 	scenario(t, "need no force if the old place stays allowed", func(r *rig) {
 		r.leaveRequests()
-		r.contains(r.deploy(flowScript("FO", strings.Replace(moved, "FOLDER", "ALLOW('https://a.example') FOLDER", 1)), false), "Flow FO is running")
+		allowing := strings.Replace(moved, "FOLDER", "ALLOW('https://a.example') FOLDER", 1)
+		r.contains(r.deploy(flowScript("FO", allowing), false), "Flow FO is running")
 		r.pass(0)
 		r.want("O.OUT", "A=200", "A=200")
 	})

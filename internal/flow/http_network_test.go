@@ -117,7 +117,8 @@ const outcome = `DECLARE e REFERENCE TO InputExceptionList.*[<]; WHILE e.*[<].Nu
 
 // callFlow defines a flow that calls for each message on the queue NAME, and puts the outcome on NAME.OUT.
 func callFlow(name, attributes string, isLeg bool) string {
-	items := "IN MQINPUT QNAME(#); SHOW COMPUTE MODULE(Outcome); OUT MQOUTPUT QNAME(#.OUT); IN > CALL; SHOW > OUT; CALL HTTPREQ " + attributes
+	items := "IN MQINPUT QNAME(#); SHOW COMPUTE MODULE(Outcome); OUT MQOUTPUT QNAME(#.OUT); IN > CALL; SHOW > OUT;" +
+		"CALL HTTPREQ " + attributes
 	if isLeg {
 		items += " REPLYQ(#.REPLY); REPLY MQINPUT QNAME(#.REPLY); REPLY > SHOW"
 	} else {
@@ -294,7 +295,8 @@ func TestCredentialsReachOnlyTheirServer(t *testing.T) {
 	}
 	home, other := newBackEnd(t, nil, serve), newBackEnd(t, nil, serve)
 	const items = `IN MQINPUT QNAME(IN); PRE COMPUTE MODULE(Choose) CMPMODE(LEMSG); OUT MQOUTPUT QNAME(OUT); IN > PRE > STEP; PRE > LEG
-		SEE TRACE TRDEST(FILE) TRTEXT('${Root} ${LocalEnvironment} ${ExceptionList}'); STEP > SEE > OUT; STEP.ERROR > SEE; STEP.FAILURE > SEE
+		SEE TRACE TRDEST(FILE) TRTEXT('${Root} ${LocalEnvironment} ${ExceptionList}')
+		STEP > SEE > OUT; STEP.ERROR > SEE; STEP.FAILURE > SEE
 		STEP HTTPREQ %[1]s; LEG HTTPREQ %[1]s REPLYQ(OUT)`
 	script := "DEFINE QLOCAL(IN) REPLACE; DEFINE QLOCAL(OUT) REPLACE\n" + moduleScript("COMPUTE", "Choose", `SET OutputRoot = InputRoot;
 		SET OutputLocalEnvironment.Destination.HTTP.RequestURL = CAST(InputRoot.BLOB.BLOB AS CHARACTER CCSID 1208);`) +

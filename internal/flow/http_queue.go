@@ -182,8 +182,8 @@ func (e *Engine) answerOrphansOf(node mqi.ID) {
 		}
 	}
 	if answered > 0 {
-		e.qm.Log().Warn().Str(obs.FieldAMQ, msgWarning).Msgf("%d HTTP requests were not sent, because their HTTPREQ node has been removed; "+
-			"their responses have the status 502", answered)
+		e.qm.Log().Warn().Str(obs.FieldAMQ, msgWarning).Msgf("%d HTTP requests were not sent, because their HTTPREQ node "+
+			"has been removed; their responses have the status 502", answered)
 	}
 	if err != nil && e.running.Err() == nil {
 		e.qm.Log().Warn().Err(err).Msg("cannot answer the HTTP requests of a removed node yet")
@@ -227,8 +227,9 @@ func (e *Engine) stoppedLegFindings() (list []diagnosis.Finding) {
 	}
 	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
 		if count := byFlow[httpcall.FlowID(httpcall.NodeID(d.Name, ""))]; count > 0 && !e.flow(d.Name).active() {
-			list = append(list, diagnosis.Finding{Kind: "flow", Name: d.Name, Problem: diagnosis.OutputBlocked, CausedBy: diagnosis.StoppedFlow(d.Name),
-				Cause: fmt.Sprintf("%d requests of its HTTPREQ nodes wait on %s", count, objdef.HTTPRequestQueue)})
+			list = append(list, diagnosis.Finding{Kind: "flow", Name: d.Name, Problem: diagnosis.OutputBlocked,
+				CausedBy: diagnosis.StoppedFlow(d.Name),
+				Cause:    fmt.Sprintf("%d requests of its HTTPREQ nodes wait on %s", count, objdef.HTTPRequestQueue)})
 		}
 	}
 	return list

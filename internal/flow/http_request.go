@@ -41,8 +41,10 @@ func (c *caller) connect(found *graph.Findings) {
 	e, n := c.flow.engine, c.node
 	places, _ := n.Places() // the flow would not start without them
 	c.client = httpcall.NewClient(httpcall.Node{
-		Flow: c.flow.graph.Name, Name: n.Name, Places: places, Method: n.Get("METHOD"), CertLabel: n.Get("CERTLABL"), Credentials: n.Get("CREDS"),
-		Timeout: time.Duration(n.Int("TIMEOUT")) * time.Second, MaxCalls: n.Int("MAXCALLS"), MaxLength: min(n.Int("MAXMSGL"), e.budget.longestCall),
+		Flow: c.flow.graph.Name, Name: n.Name, Places: places, Method: n.Get("METHOD"),
+		CertLabel: n.Get("CERTLABL"), Credentials: n.Get("CREDS"),
+		Timeout:  time.Duration(n.Int("TIMEOUT")) * time.Second,
+		MaxCalls: n.Int("MAXCALLS"), MaxLength: min(n.Int("MAXMSGL"), e.budget.longestCall),
 	}, e.opt.HTTP, c.flow.clock)
 	c.share = e.budget.calls.NewShare(n.Int("MAXCALLS"), c.flow.clock)
 	if err := c.client.CheckCredentials(); err != nil {
@@ -58,7 +60,8 @@ func (c *caller) newRequest(w *worker, a assembly) (*httpcall.Request, error) {
 	}
 	r.SetTraceContext(w.traceContext)
 	if w.input != nil { // a queue manager that records no spans has not looked for a context
-		r.SetTraceContext(trace.Context{Parent: message.UserProperty(w.input, "traceparent"), State: message.UserProperty(w.input, "tracestate")})
+		parent, state := message.UserProperty(w.input, "traceparent"), message.UserProperty(w.input, "tracestate")
+		r.SetTraceContext(trace.Context{Parent: parent, State: state})
 	}
 	return r, nil
 }

@@ -89,7 +89,8 @@ func (r *rig) called(n int) []webCall {
 }
 
 const (
-	webStep = `IN MQINPUT QNAME(F.IN) DOMAIN(JSON); PRE COMPUTE MODULE(Copy); CALL HTTPREQ URL('https://a.example/x') DOMAIN(JSON) TIMEOUT(10)
+	webStep = `IN MQINPUT QNAME(F.IN) DOMAIN(JSON); PRE COMPUTE MODULE(Copy)
+		CALL HTTPREQ URL('https://a.example/x') DOMAIN(JSON) TIMEOUT(10)
 		POST COMPUTE MODULE(Copy); OUT MQOUTPUT QNAME(O.OUT); IN > PRE > CALL > POST > OUT`
 	stepFails   = "WHY COMPUTE MODULE(Caught); FAILED MQOUTPUT QNAME(O.CATCH.IN); CALL.FAILURE > WHY > FAILED"
 	stepPrepare = "PRE COMPUTE MODULE(Prepare) CMPMODE(LEMSG)"
@@ -105,15 +106,17 @@ func (r *rig) showModule(text string) {
 func TestHTTPRequestAsAStep(t *testing.T) {
 	t.Parallel()
 	scenario(t, "the response replaces the message", func(r *rig) {
-		r.showModule(`CAST(InputRoot.HTTPResponseHeader."X-Original-HTTP-Status-Code" + 1 AS CHARACTER) || InputRoot.HTTPResponseHeader.Etag ||
-			InputRoot.JSON.Data.name || InputLocalEnvironment.WrittenDestination.HTTP.StatusCode || FIELDNAME(InputRoot.*[2])`)
+		r.showModule(`CAST(InputRoot.HTTPResponseHeader."X-Original-HTTP-Status-Code" + 1 AS CHARACTER) ||
+			InputRoot.HTTPResponseHeader.Etag || InputRoot.JSON.Data.name ||
+			InputLocalEnvironment.WrittenDestination.HTTP.StatusCode || FIELDNAME(InputRoot.*[2])`)
 		r.web.always(201, "{\"name\":\"\xe9\"}", "ETag", "v1", "Content-Type", "application/json; charset=ISO-8859-1",
 			"X-Original-HTTP-Status-Code", "999")
 		r.flow("F", webStep, "POST COMPUTE MODULE(Show)")
 		r.put("F.IN", `{"a":1}`)
 		r.equal("persistence", r.want("O.OUT", "202v1é201HTTPResponseHeader")[0].Persistence, mqi.MQPER_PERSISTENT)
 		c := r.called(1)[0]
-		r.equal("request", []any{c.Method, c.URL, c.body, c.Header.Get("Content-Type")}, `[POST https://a.example/x {"a":1} application/json; charset=utf-8]`)
+		r.equal("request", []any{c.Method, c.URL, c.body, c.Header.Get("Content-Type")},
+			`[POST https://a.example/x {"a":1} application/json; charset=utf-8]`)
 		r.mqsc("DISPLAY FLSTATUS(F) ALL", "CALLS(1)", "CALLERRS(0)", "CALLING(0)", "MSGSIN(1)")
 	})
 	scenario(t, "OUTLOC keeps the message", func(r *rig) {
@@ -123,7 +126,8 @@ func TestHTTPRequestAsAStep(t *testing.T) {
 			"OutputRoot.JSON.Data.rate": "InputRoot.JSON.Data.rate",
 		} {
 			r.showModule("InputRoot.MQMD.SourceQueue || InputRoot.JSON.Data.a || CAST(" + read + ".Data.price AS CHARACTER)")
-			r.flow("F", webStep, "CALL HTTPREQ URL('https://a.example') METHOD(GET) DOMAIN(JSON) OUTLOC('"+at+"'); POST COMPUTE MODULE(Show)")
+			r.flow("F", webStep, "CALL HTTPREQ URL('https://a.example') METHOD(GET) DOMAIN(JSON) OUTLOC('"+at+"')",
+				"POST COMPUTE MODULE(Show)")
 			r.put("F.IN", `{"a":"b"}`)
 			r.want("O.OUT", "F.INb7")
 			r.equal("body of a GET", r.called(1)[0].body, "")
@@ -180,7 +184,8 @@ func TestHTTPRequestAsAStep(t *testing.T) {
 		r.flow("F", "IN MQINPUT QNAME(F.IN); CALL HTTPREQ URL('https://a.example'); IN > CALL")
 		r.put("F.IN", "x")
 		r.want("BO")
-		r.flow("F", "IN MQINPUT QNAME(F.IN); CALL HTTPREQ URL('https://a.example') METHOD(GET) OUTLOC('Environment.A'); P PASSTHRU; IN > CALL > P")
+		r.flow("F", "IN MQINPUT QNAME(F.IN); CALL HTTPREQ URL('https://a.example') METHOD(GET) OUTLOC('Environment.A')",
+			"P PASSTHRU; IN > CALL > P")
 		r.put("F.IN", "x")
 		r.want("BO", "x")
 	})
@@ -231,8 +236,8 @@ func TestAMessageChoosesOnlyAmongTheNamedPlaces(t *testing.T) {
 				`"to":{"Parameters":{"city":"a/b c"},"QueryString":{"q":"x&y=1","n":2}}`:  "POST https://a.example/rooms/a%2Fb%20c?q=x%26y%3D1&n=2",
 				`"to":{"RequestURL":"https://b.example/v1/x?a=1","QueryString":{"b":""}}`: "POST https://b.example/v1/x?a=1&b=",
 				`"to":{"RequestLine":{"RequestURI":"//c.example/y","Method":"delete"}}`:   "DELETE https://a.example//c.example/y",
-				`"header":{"X-Original-HTTP-URL":"https://a.example/h","Host":"c.example","Transfer-Encoding":"chunked","Content-Length":"1"},` +
-					`"to":{"RequestURL":"https://b.example/v1"}`: "POST https://a.example/h",
+				`"header":{"X-Original-HTTP-URL":"https://a.example/h","Host":"c.example",` +
+					`"Transfer-Encoding":"chunked","Content-Length":"1"},"to":{"RequestURL":"https://b.example/v1"}`: "POST https://a.example/h",
 
 				`"to":{}`:                                         "",
 				`"to":{"Parameters":{"city":".."}}`:               "",

@@ -24,7 +24,8 @@ func (s server) openPort(kind string) net.Conn {
 	s.MQSC(`SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT,INQ)
 		SET AUTHREC OBJTYPE(QUEUE) PROFILE(%[3]s) PRINCIPAL('app') AUTHADD(ALLMQI)
 		SET AUTHREC OBJTYPE(TOPIC) PROFILE(SYSTEM.BASE.TOPIC) PRINCIPAL('app') AUTHADD(ALLMQI)
-		DEFINE CHANNEL(%[1]s) CHLTYPE(%[1]s) LOCLADDR('127.0.0.1') PORT(%[2]s) MCAUSER('app'); START CHANNEL(%[1]s) CHLTYPE(%[1]s)`, kind, port, requestQueue)
+		DEFINE CHANNEL(%[1]s) CHLTYPE(%[1]s) LOCLADDR('127.0.0.1') PORT(%[2]s) MCAUSER('app')
+		START CHANNEL(%[1]s) CHLTYPE(%[1]s)`, kind, port, requestQueue)
 	conn, err := net.Dial("tcp", addr)
 	s.check(err)
 	s.t.Cleanup(func() { conn.Close() })
@@ -55,7 +56,8 @@ func TestNoInterfaceReachesTheQueueOfRequests(t *testing.T) {
 		{"alias", func() string { return put("ALIAS") }},
 		{"STREAMQ", func() string { return put("STREAMED") }},
 		{"REST", func() string {
-			request, _ := http.NewRequest("POST", "http://qmgrd/ibmmq/rest/v3/messaging/qmgr/QM1/queue/"+requestQueue+"/message", strings.NewReader("x"))
+			const url = "http://qmgrd/ibmmq/rest/v3/messaging/qmgr/QM1/queue/" + requestQueue + "/message"
+			request, _ := http.NewRequest("POST", url, strings.NewReader("x"))
 			request.Header = http.Header{"Content-Type": {"text/plain"}, "Ibm-Mq-Rest-Csrf-Token": {"1"}}
 			response, err := s.HTTP().Do(request)
 			s.check(err)
@@ -75,10 +77,10 @@ func TestNoInterfaceReachesTheQueueOfRequests(t *testing.T) {
 		}},
 		{"MQTT and a subscription", func() string {
 			conn := s.openPort("MQTT")
-			s.check((&packets.ConnectPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Connect}, ProtocolName: "MQTT", ProtocolVersion: 4,
-				ClientIdentifier: "c", CleanSession: true}).Write(conn))
-			s.check((&packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish, Qos: 1}, TopicName: "t", MessageID: 1,
-				Payload: []byte("forged")}).Write(conn))
+			s.check((&packets.ConnectPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Connect}, ProtocolName: "MQTT",
+				ProtocolVersion: 4, ClientIdentifier: "c", CleanSession: true}).Write(conn))
+			s.check((&packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish, Qos: 1}, TopicName: "t",
+				MessageID: 1, Payload: []byte("forged")}).Write(conn))
 			return deadLetter()
 		}},
 		{"remote queue and channel", func() string {

@@ -327,8 +327,8 @@ func (s *session) respond(request *mqi.MD, response *httpcall.Response, domain s
 			response.Status, len(m.Data), request.ReplyToQ, reason)
 		return s.respond(request, httpcall.Unanswered(tooLong), domain)
 	default:
-		placed, deadErr := mover.DeadLetter(s.conn, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: request.ReplyToQ},
-			Reason: reason, Policy: orLastResort})
+		placed, deadErr := mover.DeadLetter(s.conn, mover.Undelivered{MD: m.MD, Data: m.Data,
+			To: mover.Destination{Queue: request.ReplyToQ}, Reason: reason, Policy: orLastResort})
 		if deadErr = cmp.Or(deadErr, placed.Dropped); deadErr != nil {
 			return errors.Join(err, deadErr)
 		}

@@ -88,7 +88,8 @@ func (f *flow) callCountsOf(n *node, waiting map[mqi.ID]int64) callCounts {
 }
 
 func (c callCounts) addTo(values row) {
-	values["CALLS"], values["CALLERRS"], values["CALLING"], values["WAITING"] = itoa(c.calls), itoa(c.failed), itoa(c.calling), itoa(c.waiting)
+	values["CALLS"], values["CALLERRS"] = itoa(c.calls), itoa(c.failed)
+	values["CALLING"], values["WAITING"] = itoa(c.calling), itoa(c.waiting)
 }
 
 // addCallStatus adds the counters of HTTPREQ nodes to a row of DISPLAY FLSTATUS for a flow that has any, or for such a node.

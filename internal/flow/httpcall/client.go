@@ -92,7 +92,8 @@ func (c *Client) Limit(ctx context.Context, r *Request) (_ context.Context, end 
 // Reserve is asked before the buffer of a response grows by n bytes. It may wait for them.
 type Reserve func(ctx context.Context, n int) error
 
-// Send makes one try, and follows no redirect. It checks the place again, because the definition may have changed since the request was built.
+// Send makes one try, and follows no redirect. It checks the place again, because the definition may have changed since the request
+// was built.
 func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) (*Response, error) {
 	u, err := c.node.Places.Check(r.URL)
 	switch {
@@ -141,7 +142,10 @@ func newHTTPRequest(u *url.URL, r *Request, credentials http.Header) *http.Reque
 
 func (c *Client) exchange(ctx context.Context, request *http.Request, reserve Reserve) (*Response, error) {
 	var connected atomic.Bool
-	watch := &httptrace.ClientTrace{GetConn: func(string) { connected.Store(false) }, GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	watch := &httptrace.ClientTrace{
+		GetConn: func(string) { connected.Store(false) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	}
 	answer, err := c.transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, watch)))
 	if _, lasting := errors.AsType[lastingError](err); lasting {
 		return nil, err

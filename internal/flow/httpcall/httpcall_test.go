@@ -22,7 +22,8 @@ import (
 )
 
 // storedRecord is version 1, which every later release must read.
-const storedRecord = "01" + "8094ebdc03" + "07" + "04504f5354" + "09687474703a2f2f612f" + "0141" + "0131" + "0141" + "00" + "00" + "626f6479"
+const storedRecord = "01" + "8094ebdc03" + "07" + "04504f5354" + "09687474703a2f2f612f" +
+	"0141" + "0131" + "0141" + "00" + "00" + "626f6479"
 
 func TestTheStoredRecordStaysReadable(t *testing.T) {
 	want := &Record{Request{"POST", "http://a/", http.Header{"A": {"1", ""}}, []byte("body"), 7 * time.Second}, 1e9}
@@ -61,11 +62,13 @@ func TestCredentialsAreReadAsEditorsSaveThem(t *testing.T) {
 	const text = "# a comment\r\n\r\nauthorization:  Bearer s3cret \r\n"
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 	for _, file := range []string{text, "\ufeff" + text, utf16} {
-		if got, err := parseCredentials([]byte(file)); err != nil || !reflect.DeepEqual(got, http.Header{"Authorization": {"Bearer s3cret"}}) {
+		got, err := parseCredentials([]byte(file))
+		if err != nil || !reflect.DeepEqual(got, http.Header{"Authorization": {"Bearer s3cret"}}) {
 			t.Errorf("%q: got %v, %v", file, got, err)
 		}
 	}
-	for _, file := range []string{"", "s3cret", "Bearer s3cret: x", "A: s3cret\rB: c", "Host: s3cret", strings.Repeat("A: s3cret\n", 4000)} {
+	for _, file := range []string{"", "s3cret", "Bearer s3cret: x", "A: s3cret\rB: c", "Host: s3cret",
+		strings.Repeat("A: s3cret\n", 4000)} {
 		if _, err := parseCredentials([]byte(file)); err == nil || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%.30q: %v", file, err)
 		}

@@ -39,7 +39,8 @@ type Share struct {
 
 // NewShare returns the share of a node with a MAXCALLS.
 func (l *Limits) NewShare(calls int, clk clock.Clock) *Share {
-	return &Share{all: l, clock: clk, calls: make(chan struct{}, calls), first: make(chan struct{}, 1), memory: membudget.Quota{Size: l.memory.Size / 2}}
+	return &Share{all: l, clock: clk, calls: make(chan struct{}, calls), first: make(chan struct{}, 1),
+		memory: membudget.Quota{Size: l.memory.Size / 2}}
 }
 
 // Turn is the right to make one call, and the memory that it holds. One goroutine uses it at a time.

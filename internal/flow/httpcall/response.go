@@ -48,7 +48,8 @@ func (r *Response) AsksForRetry() bool {
 
 // NeedsAttention reports whether the status points to a fault of the server or the definition, and not of one request.
 func (r *Response) NeedsAttention() bool {
-	return r.Status >= 500 || r.Status/100 == 3 || r.AsksForRetry() || r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
+	return r.Status >= 500 || r.Status/100 == 3 || r.AsksForRetry() ||
+		r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 }
 
 // RetryAfter is the pause that the server asks for, or 0.

@@ -72,7 +72,8 @@ func TestAParameterIsOneSegment(t *testing.T) {
 }
 
 func TestBadDefinitionsAreRefused(t *testing.T) {
-	for _, template := range []string{"https://{host}/a", "https://a.example{port}/", "https://a.example/?q={x}", "https://a.example/{", "https://a.example/}",
+	for _, template := range []string{"https://{host}/a", "https://a.example{port}/", "https://a.example/?q={x}",
+		"https://a.example/{", "https://a.example/}",
 		"https://*.example/", "a.example/x", "https://user:password@a.example/"} {
 		if _, err := NewRules(template, nil); err == nil || strings.Contains(err.Error(), "password") {
 			t.Errorf("URL %s: %v", template, err)
