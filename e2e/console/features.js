@@ -457,6 +457,17 @@ test('the drawing of a flow follows the theme', async () => {
   }
 });
 
+test('an HTTPREQ node shows its calls, and why the last has failed', async () => {
+  qm.mqsc(`DEFINE FLOW(POLL)
+    DEFINE FNODE(TICK) FLOW(POLL) NTYPE(TIMER) INTERVAL(3600)
+    DEFINE FNODE(CALL) FLOW(POLL) NTYPE(HTTPREQ) URL('${qm.url}/flows/none') METHOD(GET) CREDS('absent')
+    DEFINE FWIRE(POLL) FROM(TICK) TO(CALL)
+    START FLOW(POLL)`);
+  await open(page, 'flow?name=POLL');
+  await see(page, '[aria-label=Nodes] tr:has(td:nth-child(7):text-is("1"))', 'HTTPREQ', 'CREDS(absent)');
+  qm.mqsc('STOP FLOW(POLL)\nDELETE FLOW(POLL)');
+});
+
 test('markup stays text', async () => {
   /** @param {string} selector */
   const literal = async selector => {

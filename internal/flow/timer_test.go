@@ -73,3 +73,14 @@ func TestTimer(t *testing.T) {
 		r.equal("requests", r.depth("R.A"), 2)
 	})
 }
+
+func TestDeploymentDoesNotCutOffATimerUnasked(t *testing.T) {
+	t.Parallel()
+	scenario(t, "timer", func(r *rig) {
+		r.flow("F", "T TIMER INTERVAL(60); OUT MQOUTPUT QNAME(O.OUT); T > OUT")
+		r.pass(1)
+		r.contains(r.deploy("DEFINE FLOW(F) REPLACE\nDEFINE FNODE(T) FLOW(F) NTYPE(TIMER)", false), "messages from timer T would no longer reach")
+		r.pass(60)
+		r.want("O.OUT", "", "")
+	})
+}

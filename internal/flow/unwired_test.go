@@ -45,6 +45,7 @@ func TestStartRefusesAnInputThatSendsNothing(t *testing.T) {
 		"a sink":                      in + "T TRACE TRDEST(NONE); IN > T",
 		"a sink and a spare node":     in + "T TRACE; SPARE PASSTHRU; IN > T",
 		"a browsing input":            "IN MQINPUT QNAME(F.IN) BROWSE(YES)",
+		"a timer":                     "T TIMER",
 		"a web input":                 "IN HTTPINPUT URLPATH('/a')",
 		"an input that fills a cache": in + out + "C COMPUTE MODULE(Copy); IN > C; IN2 MQINPUT QNAME(HELD); IN2 > OUT",
 	} {
