@@ -62,7 +62,8 @@ func TestTimer(t *testing.T) {
 		r.want("O.OUT")
 	})
 	scenario(t, "a run that the storage of aggregations refuses is repeated before the interval", func(r *rig) {
-		const fanOut = "T TIMER INTERVAL(86400); C AGGRCTL AGGRNAME(A); O MQOUTPUT QNAME(R.A) REQUEST(YES) REPLYQ(F.REPLY); R AGGRREQ FOLDER(A); T > C > O > R"
+		const fanOut = "T TIMER INTERVAL(86400); C AGGRCTL AGGRNAME(A); O MQOUTPUT QNAME(R.A) REQUEST(YES) REPLYQ(F.REPLY); " +
+			"R AGGRREQ FOLDER(A); T > C > O > R"
 		r.flow("F", fanOut)
 		r.pass(1)
 		r.mqsc("STOP FLOW(F)\nALTER QLOCAL(SYSTEM.BROKER.AGGR.REQUEST) PUT(DISABLED)\nSTART FLOW(F)")
@@ -79,7 +80,8 @@ func TestDeploymentDoesNotCutOffATimerUnasked(t *testing.T) {
 	scenario(t, "timer", func(r *rig) {
 		r.flow("F", "T TIMER INTERVAL(60); OUT MQOUTPUT QNAME(O.OUT); T > OUT")
 		r.pass(1)
-		r.contains(r.deploy("DEFINE FLOW(F) REPLACE\nDEFINE FNODE(T) FLOW(F) NTYPE(TIMER)", false), "messages from timer T would no longer reach")
+		r.contains(r.deploy("DEFINE FLOW(F) REPLACE\nDEFINE FNODE(T) FLOW(F) NTYPE(TIMER)", false),
+			"messages from timer T would no longer reach")
 		r.pass(60)
 		r.want("O.OUT", "", "")
 	})

@@ -28,7 +28,8 @@ func serving(services ...Service) func(*Spec) { return func(s *Spec) { s.Service
 
 func TestStepCallsTheServiceWithTheLongestURL(t *testing.T) {
 	r := run(t, callFlow(""), `{"id":"a b"}`, serving(service("https://a.example", 200, `{"from":"root"}`, 0),
-		service("https://a.example/rooms/a", 200, `{"from":"other"}`, 0), service("https://a.example/rooms/", 201, `{"from":"rooms"}`, time.Second)))
+		service("https://a.example/rooms/a", 200, `{"from":"other"}`, 0), service("https://a.example/rooms/", 201, `{"from":"rooms"}`,
+			time.Second)))
 	wantInOrder(t, r, `0s POST https://a.example/rooms/a%20b Content-Type="application/json`, `Idempotency-Key="<key1>" (call of F CALL)`,
 		`{"id":"a b"}`, "1s POST https://a.example/rooms/a%20b status=201\n1s OUT", `{"from":"rooms"}`)
 	if notes := strings.Join(r.Notes, ""); strings.Contains(notes, "CREDS") {
@@ -60,7 +61,8 @@ func TestConcurrentCallsAlwaysGiveTheSameTranscript(t *testing.T) {
 				s.Inputs = append(s.Inputs, Input{Queue: "IN", Body: fmt.Appendf(nil, `{"id":%d}`, i)})
 			}
 			busy := service("https://a.example", 503, "", time.Second)
-			s.Services = []Service{busy, busy, busy, service("https://a.example", 200, "{}", time.Second), service("https://a.example", 200, "{}", time.Hour)}
+			s.Services = []Service{busy, busy, busy, service("https://a.example", 200, "{}", time.Second), service("https://a.example",
+				200, "{}", time.Hour)}
 		})
 		wantInOrder(t, r, "status=503", "status=200", "rooms/7 timed out")
 		return r.Transcript(true)

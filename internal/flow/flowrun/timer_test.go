@@ -18,7 +18,8 @@ func TestRunWithATimerEnds(t *testing.T) {
 	for d, want := range map[time.Duration]int{0: 1, 30 * time.Second: 3, 31 * time.Second: 4} {
 		r := run(t, timerFlow(tick), "", runFor(d))
 		wantInOrder(t, r, "0s F IN fires\n0s OUT", `{"at":"00:00"}`)
-		if got := strings.Count(r.Transcript(true), "fires"); got != want || (d == 0) != strings.Contains(strings.Join(r.Notes, ""), "--for") {
+		got, advised := strings.Count(r.Transcript(true), "fires"), strings.Contains(strings.Join(r.Notes, ""), "--for")
+		if got != want || advised != (d == 0) {
 			t.Errorf("for %v: fired %d times, want %d; notes %q", d, got, want, r.Notes)
 		}
 	}

@@ -42,12 +42,15 @@ func (f *Flow) prepareRequest(n *flatNode) {
 	}
 	n.props["outputDataLocation"] = f.locationUnless(n, "replaceInputMsgWithWSResponse", "responseMsgLocationInTree")
 	action, wires := properties{}, n.takeWires("error")
-	f.translate(n.Position, rule{"errorAction", choice("propagateToError=WIRE throwException=THROW")}, take(n.props, "errorAction"), action, "ACTION")
+	f.translate(n.Position, rule{"errorAction", choice("propagateToError=WIRE throwException=THROW")}, take(n.props, "errorAction"),
+		action, "ACTION")
 	switch throws := action["ACTION"] == "THROW"; {
 	case throws && len(wires) > 0:
-		f.Problems.warnf(n.Position, "node %q: the wires from its Error terminal are left out, because errorAction is throwException", n.label)
+		f.Problems.warnf(n.Position, "node %q: the wires from its Error terminal are left out, because errorAction is throwException",
+			n.label)
 	case !throws && len(wires) == 0:
-		f.Problems.warnf(n.Position, "node %q: a status other than 2xx raises an exception, because the Error terminal is not wired", n.label)
+		f.Problems.warnf(n.Position, "node %q: a status other than 2xx raises an exception, because the Error terminal is not wired",
+			n.label)
 	default:
 		n.connect("ERROR", wires...)
 	}
@@ -160,8 +163,9 @@ func (f *Flow) pairRequests() {
 		if domain := f.workspace.responses.domains[n.Get("REPLYQ")]; domain != "" {
 			n.Attrs["DOMAIN"] = domain
 		} else {
-			f.Problems.warnf(f.positions[n.Name], "node %s: its HTTPAsyncResponse node is not among these flows, so nothing reads queue %s; "+
-				"import the whole application", n.Name, n.Get("REPLYQ"))
+			f.Problems.warnf(f.positions[n.Name],
+				"node %s: its HTTPAsyncResponse node is not among these flows, so nothing reads queue %s; "+
+					"import the whole application", n.Name, n.Get("REPLYQ"))
 		}
 	}
 }
@@ -183,7 +187,8 @@ func (f *Flow) warnOfCalls(nodes []*flatNode) {
 	for _, n := range nodes {
 		calls = calls || nodeTypes[n.kind] == "HTTPREQ"
 		if serves && n.copiesHeaders {
-			f.Problems.warnf(n.Position, "node %q: HTTPInputHeader is not forwarded; set the headers that it needs in HTTPRequestHeader", n.label)
+			f.Problems.warnf(n.Position,
+				"node %q: HTTPInputHeader is not forwarded; set the headers that it needs in HTTPRequestHeader", n.label)
 		}
 	}
 	isAsync := slices.ContainsFunc(nodes, func(n *flatNode) bool { return n.isAsync })

@@ -9,7 +9,8 @@ import (
 func TestRequestNodeBecomesAStep(t *testing.T) {
 	r := importArchive(t, tree{"F.msgflow": flowXML(input, output("out"), output("bad"),
 		node("WSRequest", "h", `URLSpecifier="https://a.example/x" httpMethod="PUT" timeoutForServer="5" messageDomainProperty="JSON" `+
-			`keyAlias="me" httpVersion="1.1" protocol="TLS" replaceInputMsgWithWSResponse="false" responseMsgLocationInTree="OutputLocalEnvironment.r" `+
+			`keyAlias="me" httpVersion="1.1" protocol="TLS" replaceInputMsgWithWSResponse="false" `+
+			`responseMsgLocationInTree="OutputLocalEnvironment.r" `+
 			`requestMsgLocationInTree="InputRoot.unused"`),
 		wire("in", "h"), wire("h", "out"), wireFrom("h", "OutTerminal.error", "bad"), wireFrom("h", "OutTerminal.failure", "bad"))})
 	wantAll(t, r.Script(), "NTYPE(HTTPREQ)", "URL('https://a.example/x')", "METHOD(PUT)", "TIMEOUT(5)", "DOMAIN(JSON)", "CERTLABL('me')",
@@ -41,14 +42,17 @@ func TestCallsAndTimersNameWhatDiffers(t *testing.T) {
 		{node("WSRequest", "h", `URLSpecifier="placeholder"`), "the URL is not of the form", true},
 		{node("WSRequest", "h", ``), "URL is required", true},
 		{node("HTTPAsyncRequest", "h", `URLSpecifier="http://a.example"`), "asyncResponseCorrelator must be set", true},
-		{node("HTTPAsyncRequest", "h", `URLSpecifier="http://a.example" asyncResponseCorrelator="x"`), "nothing reads queue HTTP.p.x", false},
-		{node("HTTPAsyncRequest", "h", `URLSpecifier="http://a.example" asyncResponseCorrelator="x"`), "m.esql:4:1: warning: UserContext", false},
+		{node("HTTPAsyncRequest", "h", `URLSpecifier="http://a.example" asyncResponseCorrelator="x"`), "nothing reads queue HTTP.p.x",
+			false},
+		{node("HTTPAsyncRequest", "h", `URLSpecifier="http://a.example" asyncResponseCorrelator="x"`),
+			"m.esql:4:1: warning: UserContext", false},
 		{call(``) + node("TimeoutNotification", "t", `uniqueIdentifier="id"`), "uniqueIdentifier is ignored", false},
 		{call(``) + node("TimeoutNotification", "t", `operationMode="controlled"`), "only automatic is", true},
 	} {
 		r := importArchive(t, tree{"F.msgflow": flowXML(input, compute, c.part, wire("in", "c"), wire("c", "h")),
 			"m.esql": module("SET Environment.url = InputLocalEnvironment.Destination.HTTP.RequestURL;\n" +
-				"SET OutputLocalEnvironment.Destination.HTTP.RequestURL = 'x';\nSET OutputLocalEnvironment.Destination.HTTP.UserContext = X'01';\n" +
+				"SET OutputLocalEnvironment.Destination.HTTP.RequestURL = 'x';\n" +
+				"SET OutputLocalEnvironment.Destination.HTTP.UserContext = X'01';\n" +
 				"SET OutputLocalEnvironment.Destination.HTTP.ProxyURL = 'x';")})
 		wantAll(t, r.Problems, c.want)
 		if (len(r.LeftOut) > 0) != c.refused || strings.Contains(fmt.Sprint(r.Problems), "m.esql:2:") {
@@ -59,8 +63,8 @@ func TestCallsAndTimersNameWhatDiffers(t *testing.T) {
 
 func TestAsynchronousCallsBecomeLegs(t *testing.T) {
 	request := func(name string) string {
-		return node("HTTPAsyncRequest", name, `URLSpecifier="http://a.example" asyncResponseCorrelator="`+name+`"`) + wire("control", name) +
-			node("AggregateRequest", name+"-sent", `folderName="`+name+`"`) + wire(name, name+"-sent")
+		return node("HTTPAsyncRequest", name, `URLSpecifier="http://a.example" asyncResponseCorrelator="`+name+`"`) +
+			wire("control", name) + node("AggregateRequest", name+"-sent", `folderName="`+name+`"`) + wire(name, name+"-sent")
 	}
 	response := func(name string) string {
 		return node("HTTPAsyncResponse", name, `messageDomainProperty="JSON" asyncRequestCorrelator="`+name+`"`)
@@ -72,12 +76,15 @@ func TestAsynchronousCallsBecomeLegs(t *testing.T) {
 			response("a"), wire("a", "reply"), response("c"), wire("c", "out"),
 			response("b"), wire("b", "reply"), wireFrom("b", "OutTerminal.error", "bad"), wireFrom("b", "OutTerminal.failure", "bad")),
 	}))
-	wantAll(t, importScript(t, "App"), "DEFINE QLOCAL('HTTP.App.a')", "NTYPE(HTTPREQ) DOMAIN(JSON) REPLYQ('HTTP.App.a')", "QNAME('HTTP.App.a')",
+	wantAll(t, importScript(t, "App"), "DEFINE QLOCAL('HTTP.App.a')", "NTYPE(HTTPREQ) DOMAIN(JSON) REPLYQ('HTTP.App.a')",
+		"QNAME('HTTP.App.a')",
 		"FROM('a') FTERM(OUT) TO('reply')", "FROM('b') FTERM(OUT) TO('b.Status')", "FROM('b.Status') FTERM(TRUE) TO('reply')",
-		"FROM('b.Status') FTERM(FALSE) TO('bad')", "FROM('b.Status') FTERM(FAILURE) TO('bad')", "FROM('c.Status') FTERM(FALSE) TO('c.Error')")
+		"FROM('b.Status') FTERM(FALSE) TO('bad')", "FROM('b.Status') FTERM(FAILURE) TO('bad')",
+		"FROM('c.Status') FTERM(FALSE) TO('c.Error')")
 }
 
 func TestAutomaticTimerIsImported(t *testing.T) {
-	inFolder(t, tree{"F.msgflow": flowXML(node("TimeoutNotification", "t", `timeoutInterval="60" transactionMode="no"`), output("out"), wire("t", "out"))})
+	inFolder(t, tree{"F.msgflow": flowXML(node("TimeoutNotification", "t", `timeoutInterval="60" transactionMode="no"`), output("out"),
+		wire("t", "out"))})
 	wantAll(t, importScript(t, "."), "NTYPE(TIMER) INTERVAL(60) TRANMODE(NO)")
 }

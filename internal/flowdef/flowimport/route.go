@@ -84,7 +84,8 @@ func (f *Flow) takeRoutes(n *flatNode, tests []routeTest) map[string][]flatWire 
 		if slices.ContainsFunc(tests, func(t routeTest) bool { return t.terminal == terminal }) {
 			matched[terminal] = append(matched[terminal], w)
 		} else {
-			f.Problems.warnf(n.Position, "node %q: the wire from terminal %.100q is left out, because no filter chooses it", n.label, terminal)
+			f.Problems.warnf(n.Position, "node %q: the wire from terminal %.100q is left out, because no filter chooses it", n.label,
+				terminal)
 		}
 	}
 	n.wires = nil

@@ -29,7 +29,8 @@ func route(attrs string, rows ...string) string {
 }
 
 func importPattern(t testing.TB, pattern string) *Result {
-	return importArchive(t, tree{"F.msgflow": flowXML(input, route("", pattern, "Match"), output("yes"), wire("in", "r"), wireFrom("r", "Match", "yes"))})
+	return importArchive(t, tree{"F.msgflow": flowXML(input, route("", pattern, "Match"), output("yes"), wire("in", "r"), wireFrom("r",
+		"Match", "yes"))})
 }
 
 func runPattern(t *testing.T, pattern, domain, body string) esql.Outcome {
@@ -62,10 +63,12 @@ func TestFilterPatternsFollowXPath(t *testing.T) {
 			`$Body/o:order/id = 7`: true, `$Body/o:order/id = '7'`: false, `$Body/order/id = 7`: false,
 			`$Root/XMLNSC/*/@kind = "new"`: true, `$InputRoot/XMLNSC/o:order/@kind != "new"`: false,
 			`$Body/*/name = 'Ann'`: false, `$Body/*/name/text() = 'Ann '`: true, `normalize-space($Body/*/name) = 'Ann'`: true,
-			`$Body/*/line/price > 9`: true, `$Body/*/line/price > '9'`: true, `$Body/*/line[1]/price > 9`: false, `2.5 >= $Body/*/line/price`: true,
+			`$Body/*/line/price > 9`: true, `$Body/*/line/price > '9'`: true, `$Body/*/line[1]/price > 9`: false,
+			`2.5 >= $Body/*/line/price`:   true,
 			`$Body/*/line[last()]/@n = 2`: true, `$Body/*/line[3]`: false, `$Body/*/line/price != 10`: true,
-			`$Body/*/line[@n = 2 and gift-wrap]/price = 10`: true, `$Body/*/line[@n = 1][gift-wrap]`: false, `$Body/*/line/price[. < 3]`: true,
-			`$Body/*/none = ''`: false, `$Body/*/none != ''`: false, `not($Body/*/none = 1)`: true, `$Body/*/none < 1`: false,
+			`$Body/*/line[@n = 2 and gift-wrap]/price = 10`: true, `$Body/*/line[@n = 1][gift-wrap]`: false,
+			`$Body/*/line/price[. < 3]`: true,
+			`$Body/*/none = ''`:         false, `$Body/*/none != ''`: false, `not($Body/*/none = 1)`: true, `$Body/*/none < 1`: false,
 			`$Body/*/empty`: true, `$Body/*/empty = ''`: true, `$Body/*/empty/text()`: false, `string($Body/*/none) = ''`: true,
 			`$Body/*/name > 1`: false, `$Body/*/name <= 1`: false, `$Body/*/name != 1`: true, `number($Body/*/name)`: false,
 			`count($Body/*/line) = 2`: true, `count($Body/*/none) = 0`: true, `count($Body/*/*) = 6`: true, `count($Body/*) = 1`: true,
@@ -113,7 +116,8 @@ func TestRouteBecomesFilters(t *testing.T) {
 		"FROM('r.2') FTERM(FALSE) TO('r.3')", "FROM('r.3') FTERM(TRUE) TO('a')", "FROM('r.3') FTERM(FALSE) TO('other')",
 		"FROM('r') FTERM(FAILURE) TO('bad')", "FROM('r.3') FTERM(FAILURE) TO('bad')")
 	inFolder(t, flow(""))
-	wantAll(t, importScript(t, "."), "MODULE('Route_F_r.AnyFilter')", "FROM('r') FTERM(FALSE) TO('other')", "FROM('r') FTERM(TRUE) TO('r.A.1')",
+	wantAll(t, importScript(t, "."), "MODULE('Route_F_r.AnyFilter')", "FROM('r') FTERM(FALSE) TO('other')",
+		"FROM('r') FTERM(TRUE) TO('r.A.1')",
 		"FROM('r.A.1') FTERM(TRUE) TO('a')", "FROM('r.a.1_2') FTERM(TRUE) TO('b')")
 	wantAll(t, importArchive(t, flow("")).Problems, `the wire from terminal "Match" is left out`)
 }

@@ -18,8 +18,8 @@ var userVariable = lazy.Regexp(`\[iib\.user-([^\[\]]+)\]`)
 // standIns are valid values for the attributes that cannot be checked until their variables have been replaced.
 // Names and free text need none.
 var standIns = map[string]string{
-	"URL": "https://localhost/", "TMOLOC": "Environment.x", "MQMDLOC": "Environment.x", "OUTLOC": "Environment.x", "RESLOC": "Environment.x",
-	"MATCHMID": "00", "MATCHCID": "00", "URLPATH": "/",
+	"URL": "https://localhost/", "URLPATH": "/", "MATCHMID": "00", "MATCHCID": "00",
+	"TMOLOC": "Environment.x", "MQMDLOC": "Environment.x", "OUTLOC": "Environment.x", "RESLOC": "Environment.x",
 	"TIMEOUT": "1", "INTERVAL": "1", "WAITINT": "1", "UNKTMO": "1", "CLNTWAIT": "1", "TRNUM": "1", "EXCNUM": "1",
 }
 

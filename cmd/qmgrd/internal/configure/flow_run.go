@@ -65,7 +65,8 @@ var runOptions = []struct {
 	{"put", "put a persistent request, whose answer arrives on " + flowrun.ReplyQueue + ": `QUEUE=FILE[,at=5s]`", true},
 	{"replay", "put the messages that qmgrd browse --json --raw has printed: `QUEUE=FILE[,at=5s]`", true},
 	{"post", "send a web request: `PATH=FILE[,at=5s]`", true},
-	{"reply", "answer requests: `QUEUE=FILE[,after=3s]`, or URL=FILE[,after=3s][,status=503]; several answer in turn, and the last repeats", true},
+	{"reply", "answer requests: `QUEUE=FILE[,after=3s]`, or URL=FILE[,after=3s][,status=503]; " +
+		"several answer in turn, and the last repeats", true},
 	{"silent", "leave a request to this `QUEUE` or URL unanswered; takes turns with --reply", true},
 	{"refuse", "refuse the connection of a call to this `URL`; takes turns with --reply", true},
 	{"module", "run the module with this `NAME` from .esql files, in a flow that reads queue IN", false},
