@@ -63,7 +63,7 @@ func (f *filter) safeEntry(e entry) entry {
 // writeEach writes a JSON line for each record that convert accepts, and reports the number of the others.
 func writeEach(w io.Writer, text []byte, separator string, convert func([]byte) (any, bool)) error {
 	out, unreadable := newEncoder(w), 0
-	for record := range bytes.SplitSeq(text, []byte(separator)) {
+	for record := range bytes.SplitAfterSeq(text, []byte(separator)) {
 		if len(bytes.TrimSpace(record)) == 0 {
 			continue
 		}
@@ -90,20 +90,21 @@ func (f *filter) writeLog(w io.Writer, text []byte) error {
 	})
 }
 
-// errorLogEntry matches an entry as obs.ErrorLog writes it. That replaces the line breaks in the inserts and the text.
-var errorLogEntry = lazy.Regexp(`^\n*[\d/]+ [\d:]+ [AP]M - Process\((\d+)\).*\n +Host\(.*\n +Time\((.*)\)\n` +
-	`(?: +CommentInsert1\((.*)\)\n)?\n(AMQ\d+[A-Z]): (.*)\n`)
+// entryStart matches the beginning of an error log entry, and its process ID. No logged text can imitate it, because it spans two lines.
+var entryStart = lazy.Regexp(`^[\d/]+ [\d:]+ [AP]M - Process\((\d+)\).*\n +Host\(`)
 
 func (f *filter) writeErrorLog(w io.Writer, text []byte) error {
-	return writeEach(w, text, "\n"+strings.Repeat("-", 79)+"\n", func(record []byte) (any, bool) {
-		m := errorLogEntry().FindStringSubmatch(string(record))
-		if m == nil {
+	return writeEach(w, text, obs.ErrorLogSeparator, func(record []byte) (any, bool) {
+		text := strings.TrimLeft(string(record), "\n")
+		start := entryStart().FindStringSubmatch(text)
+		logged, ok := obs.ParseErrorLogEntry(text)
+		// A field has a line break only if its entry was written in part, and the next one follows it.
+		torn := strings.Contains(logged.Time+logged.Inserts+logged.ID+logged.Text, "\n")
+		if start == nil || !ok || torn || !messageID().MatchString(logged.ID) {
 			return nil, false
 		}
-		// The filter's patterns are for the text as it was logged, and the file has a space before its colons.
-		logged, _ := obs.ParseErrorLogEntry(string(record))
-		e, complete := parseInserts(m[3])
-		e["process"], e["time"], e[obs.FieldAMQ], e["message"] = m[1], m[2], m[4], logged.Text
+		e, complete := parseInserts(logged.Inserts)
+		e["process"], e["time"], e[obs.FieldAMQ], e["message"] = start[1], logged.Time, logged.ID, logged.Text
 		if !complete && e["flow"] == nil { // the inserts that would show it to be unsafe may be among the rest
 			e["message"] = withheld
 		}

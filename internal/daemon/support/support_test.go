@@ -54,6 +54,34 @@ func TestLogEntriesLoseOnlyWhatIsUnsafe(t *testing.T) {
 	}
 }
 
+// A full disk can leave a part of an entry, and the support file reads a log from the middle.
+func TestPartialErrorLogEntriesShowNothingUnsafe(t *testing.T) {
+	entryOf := func(write func(*zerolog.Event)) string {
+		raw, _ := bothLogs(t, write)
+		_, entry, _ := strings.Cut(raw, "\n") // after the JSON log's line
+		return entry
+	}
+	safe := entryOf(func(e *zerolog.Event) { e.Str("queue", "Q").Msg("discarded") })
+	unsafe := entryOf(func(e *zerolog.Event) {
+		e.Str("flow", "F").Str("node", "N").Str("values", "01/02/2027 03:04:05 PM - Process(1) Time(SECRET)").Msg("SECRET")
+	})
+	var logs []string
+	for i := range len(safe) {
+		logs = append(logs, safe[:i]+unsafe)
+	}
+	for i := range len(unsafe) {
+		logs = append(logs, unsafe[:i]+safe, unsafe[i:])
+	}
+	for _, log := range logs {
+		var f filter
+		var shown strings.Builder
+		err := f.writeErrorLog(&shown, []byte(log+safe+safe)) // the first of the two may be lost with a partial separator
+		if err != nil || strings.Contains(shown.String(), "SECRET") || !strings.Contains(shown.String(), "discarded") {
+			t.Fatalf("%v: the log\n%s\nis shown as\n%s", err, log, &shown)
+		}
+	}
+}
+
 func FuzzFlowTextIsWithheld(f *testing.F) {
 	f.Add("a) queue(")
 	f.Add("\n" + strings.Repeat("-", 79) + "\n")
