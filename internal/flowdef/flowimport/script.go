@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
@@ -112,7 +113,7 @@ func (f *Flow) queues() []string {
 }
 
 func (f *Flow) write(b *strings.Builder, sources []esqlObject) {
-	attrs := properties{"ADDINST": strconv.Itoa(f.Instances), "APPLNAME": clip(printable(f.source.project.name), maxLabel)}
+	attrs := properties{"ADDINST": strconv.Itoa(f.Instances), "APPLNAME": textwrap.Clip(printable(f.source.project.name), maxLabel)}
 	var names []string
 	for _, o := range sources {
 		if f.esqlFiles[o.file.name] {

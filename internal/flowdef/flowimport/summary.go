@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 )
 
@@ -71,7 +72,7 @@ func (r *Result) Summary() []string {
 	})
 	lines = append(lines, "Blocked  By this alone  Cause")
 	for _, cause := range causes[:min(len(causes), maxSummaryCauses)] {
-		lines = append(lines, fmt.Sprintf("%7d  %13d  %s", blocked[cause], only[cause], printable(clip(cause, 100))))
+		lines = append(lines, fmt.Sprintf("%7d  %13d  %s", blocked[cause], only[cause], printable(textwrap.Clip(cause, 100))))
 	}
 	if more := len(causes) - maxSummaryCauses; more > 0 {
 		lines = append(lines, fmt.Sprintf("Less frequent causes: %d.", more))
