@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
+
+const heartbeatInterval = 50 * time.Millisecond
 
 // site is a group of one without a queue manager.
 type site struct {
@@ -71,7 +74,7 @@ func startSiteWith(t *testing.T, o store.Options, name string, peer *site, edits
 		edit(&c)
 	}
 	node, err := replica.Start(replica.Config{Name: name, Instances: []replica.Instance{{Name: name}}, Store: c.Store,
-		HeartbeatInterval: 50 * time.Millisecond,
+		HeartbeatInterval: heartbeatInterval,
 		Link:              &replica.Link{Role: string(role), Enabled: true, Required: true}})
 	must(t, err)
 	lead, err := node.AwaitLeader(t.Context())
@@ -258,6 +261,19 @@ func TestCopyRemembersThatItsLastEntryDiffers(t *testing.T) {
 	})
 }
 
+// repairClock counts an instance's pauses between attempts at a repair. Each lasts for the heartbeat timeout.
+type repairClock struct {
+	clock.Clock
+	pauses atomic.Int64
+}
+
+func (c *repairClock) After(d time.Duration) <-chan time.Time {
+	if d == 2*heartbeatInterval {
+		c.pauses.Add(1)
+	}
+	return c.Clock.After(d)
+}
+
 func TestGroupOfOneKeepsItsDamagedStore(t *testing.T) {
 	dir := t.TempDir()
 	s := startSite(t, dir, "west", nil)
@@ -270,11 +286,14 @@ func TestGroupOfOneKeepsItsDamagedStore(t *testing.T) {
 	name := filepath.Join(dir, "state.db")
 	state, err := os.ReadFile(name)
 	must(t, err, os.WriteFile(name, bytes.ReplaceAll(state, []byte("victim"), []byte("VICTIM")), 0o600))
-	s = startSite(t, dir, "west", nil)
+	clk := &repairClock{Clock: clock.Real()}
+	s = startSiteWith(t, s.cfg.Store, "west", nil, func(c *Config) { c.Store.Clock = clk })
 	if _, err := s.store.Read(1, 1); !errors.Is(err, store.ErrCorrupt) {
 		t.Fatal(err)
 	}
-	time.Sleep(300 * time.Millisecond) // for the attempts at a repair
+	const attempts = 3
+	before := clk.pauses.Load()
+	s.await(func(Status) bool { return clk.pauses.Load() > before+attempts }) // the first pause can follow an earlier attempt
 	_, err = s.store.Read(1, 2)
 	must(t, err)
 	s.kill()
