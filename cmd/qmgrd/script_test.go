@@ -69,6 +69,9 @@ func runScripts(t *testing.T, long bool) {
 			data := filepath.Join(e.WorkDir, "d")
 			e.Setenv("QMGRD_DATA", data)
 			e.Setenv("QMGRD_LOOPBACK_ONLY", "1")
+			if !long { // each of the thousands of commands would collect garbage once while it starts
+				e.Setenv("GOGC", strconv.Itoa(testnet.RelaxedGC))
+			}
 			e.Defer(func() { testnet.KillAll(data) })
 			return nil
 		},

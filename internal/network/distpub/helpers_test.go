@@ -30,7 +30,9 @@ const (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
-	testnet.Main(m)
+	testnet.RunChild()
+	testnet.Economize()
+	m.Run()
 }
 
 // node adds publish/subscribe helpers to a queue manager.

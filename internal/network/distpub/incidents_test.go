@@ -24,13 +24,16 @@ const (
 
 func (n node) top() string { return string(n.Request(http.MethodGet, "/qmgrd/top")) }
 
+var incidentID = regexp.MustCompile(`AMQ583[89]W`)
+
 // reportsNothing gives each queue manager time to report an incident, and fails if one has.
 func reportsNothing(nodes ...node) {
 	time.Sleep(time.Minute)
 	for _, n := range nodes {
 		n.t.Helper()
-		if found := regexp.MustCompile(`.{0,300}AMQ583[89]W.{0,300}`).FindString(n.Log() + n.top()); found != "" {
-			n.t.Errorf("%s reports %s", n.Name, found)
+		text := n.Log() + n.top()
+		if at := incidentID.FindStringIndex(text); at != nil {
+			n.t.Errorf("%s reports %s", n.Name, text[max(0, at[0]-300):min(len(text), at[1]+300)])
 		}
 	}
 }

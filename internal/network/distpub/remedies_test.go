@@ -152,7 +152,7 @@ func TestMarkedSnapshotRecoversSubscriptions(t *testing.T) {
 		time.Sleep(time.Second)
 		top.publish("N/QM3", twenty...)
 		must(t, os.RemoveAll(mid.Dir()))
-		must(t, os.Rename(snapshot, mid.Dir()))
+		must(t, os.CopyFS(mid.Dir(), os.DirFS(snapshot)))
 		_, err := qmdir.MarkRestored(mid.DataDir, mid.Name, nil)
 		must(t, err)
 		mid.Start()

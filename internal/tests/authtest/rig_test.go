@@ -23,6 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testnet.RunChild()
+	testnet.Economize()
 	leaks.VerifyTestMain(m)
 }
 
@@ -73,7 +74,7 @@ func (r *rig) grant(entity string) {
 }
 
 func (r *rig) addUser(name string, groups ...string) {
-	check(r.t, qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { return u.Set(name, Password, groups) }))
+	check(r.t, qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { return testnet.SetUser(u, name, Password, groups...) }))
 	r.MQSC("REFRESH SECURITY")
 }
 

@@ -46,6 +46,7 @@ type Options struct {
 	// Embedded spares a node in the test process the garbage collections that a queue manager forces in a process of its own.
 	Embedded bool
 	Release  string // a released commit whose program creates and runs the node until Upgrade; implies Process
+	OnDisk   bool   // despite Economize, for example because the test runs a program in the directory
 
 	MemoryLimit int          // in MiB, with Process; see memory_limit.go
 	Alarm       *alarm.Alarm // without Process: a memory alarm whose level the test sets
@@ -107,7 +108,7 @@ func (n *Node) writeINI() {
 
 func (n *Node) create() {
 	n.t.Helper()
-	if n.DataDir = n.t.TempDir(); n.opt.Release != "" {
+	if n.DataDir = n.newDataDir(); n.opt.Release != "" {
 		args := []string{"create", n.Name, "--data", n.DataDir}
 		if n.opt.instance != "" {
 			args = append(args, "--instance", n.opt.instance)

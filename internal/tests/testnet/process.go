@@ -62,7 +62,7 @@ func (n *Node) spawn(ready chan<- struct{}) {
 	if n.opt.Release != "" {
 		cmd = exec.Command(Released(n.t, n.opt.Release), "start", n.Name, "--data", n.DataDir, "--listen", n.Addr)
 	}
-	cmd.Env, cmd.Stderr = append(os.Environ(), n.opt.Env...), &n.log
+	cmd.Env, cmd.Stderr = append(childEnviron(), n.opt.Env...), &n.log
 	n.limitMemory(cmd)
 	stdin, err := cmd.StdinPipe()
 	n.check(err)

@@ -16,6 +16,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testnet.RunChild()
+	testnet.Economize()
 	leaks.VerifyTestMain(m)
 }
 

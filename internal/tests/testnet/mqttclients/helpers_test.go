@@ -18,6 +18,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testnet.RunChild()
+	testnet.Economize()
 	leaks.VerifyTestMain(m)
 }
 
@@ -152,7 +153,7 @@ func persistent(text string) *mq.Message {
 func (s *server) requirePasswords(check string, users ...string) {
 	must(s.t, qmdir.EditUsers(s.DataDir, s.Name, func(table *auth.Users) (err error) {
 		for _, user := range users {
-			err = errors.Join(err, table.SetForDevelopment(user, "secret", nil))
+			err = errors.Join(err, testnet.SetUser(table, user, "secret"))
 		}
 		return err
 	}))

@@ -19,7 +19,7 @@ const (
 // withService returns a server with a stopped service and no channel. Its test is not parallel, because a program must not inherit
 // the sockets of other tests.
 func withService(t *testing.T) *server {
-	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Embedded: true}), t: t, addr: testnet.FreeAddr(t), version: 5}
+	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Embedded: true, OnDisk: true}), t: t, addr: testnet.FreeAddr(t), version: 5}
 	s.MQSC(service)
 	return s
 }

@@ -8,7 +8,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
-func TestMain(m *testing.M) { testnet.Main(m) }
+func TestMain(m *testing.M) {
+	testnet.RunChild()
+	testnet.Economize()
+	m.Run()
+}
 
 func must(t testing.TB, errs ...error) {
 	t.Helper()
