@@ -10,12 +10,12 @@ import (
 func (m *Manager) Discards() *discard.Ledger { return m.discards }
 
 // Discarded records messages that are already gone.
-func (m *Manager) Discarded(e discard.Event) { m.discarded(e, history.NoGets) }
+func (m *Manager) Discarded(e discard.Event) { m.recorder.Discarded(e, history.NoGets) }
 
-func (m *Manager) discarded(e discard.Event, witness history.Witness) {
-	m.discards.Record(e)
-	m.tracer.discarded(e)
-	m.tracer.noteDiscard(&e, witness)
+// DiscardOf returns the event for one discarded message.
+func DiscardOf(reason discard.Reason, object string, md *mqi.MD) discard.Event {
+	return discard.Event{Reason: reason, Count: 1, Object: object, MsgID: md.MsgID, CorrelID: md.CorrelID,
+		Persistent: md.Persistence == mqi.MQPER_PERSISTENT}
 }
 
 // DiscardOnCommit records messages that are gone once the connection's unit of work commits.
@@ -40,7 +40,7 @@ func (u *uow) discardMessage(reason discard.Reason, object string, md *mqi.MD) {
 
 // discarded records n messages that are gone from the queue. For a reason that is not logged, the caller may hold q.mu.
 func (q *Queue) discarded(reason discard.Reason, n int) {
-	q.m.discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name}, q.witness(true))
+	q.m.recorder.Discarded(discard.Event{Reason: reason, Count: n, Object: q.obj.Name}, q.witness(true))
 }
 
 // dropCount counts the messages that a deleted or reset queue drops in one step, so that they are reported together.
@@ -59,8 +59,8 @@ func (d *dropCount) report(q *Queue) {
 	if d.count == 0 {
 		return
 	}
-	q.m.discarded(discard.Event{Reason: d.why, Count: d.count, Object: q.obj.Name, Persistent: d.persistent}, q.witness(true))
+	q.m.recorder.Discarded(discard.Event{Reason: d.why, Count: d.count, Object: q.obj.Name, Persistent: d.persistent}, q.witness(true))
 	if d.why == discard.Cleared {
-		q.noteClear(byReset, d.count, true)
+		q.recordClear(byReset, d.count, true)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/observe"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -102,7 +103,7 @@ func (d *DryRun) route(p *publication, interested []pubsub.Peer) []pubsub.Forwar
 
 func (d *DryRun) addPuts(u *uow) {
 	for _, put := range u.puts {
-		d.Events = append(d.Events, *put.traced)
+		d.Events = append(d.Events, *put.record.Event())
 	}
 }
 
@@ -121,7 +122,7 @@ func (d *DryRun) enqueue(u *uow, q *Queue, n *newMsg, rec store.Rec, e *trace.Ev
 			d.reserved = map[*Queue]reservation{}
 		}
 		d.reserved[q] = reservation{taken.messages + 1, taken.bytes + bytes}
-		u.puts = append(u.puts, putRef{q: q, slot: uint32(bytes), traced: e}) // it has no slot, and release needs its size
+		u.puts = append(u.puts, putRef{q: q, slot: uint32(bytes), record: observe.OfEvent(e)}) // it has no slot, and release needs its size
 	}
 	return rc
 }

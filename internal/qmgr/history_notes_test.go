@@ -147,8 +147,8 @@ func TestHistoryHasTheCopiesOfAStreamingQueue(t *testing.T) {
 func TestHistoryDoesNotTakeAFlowOrAChannelForAQueue(t *testing.T) {
 	r := newRig(t, onDisk)
 	r.startHistory(history.Settings{})
-	for _, reason := range append([]discard.Reason{discard.FastInTransit, discard.FastUndeliverable, discard.RepositoryMessage},
-		flowDiscards...) {
+	for _, reason := range []discard.Reason{discard.FastInTransit, discard.FastUndeliverable, discard.RepositoryMessage,
+		discard.FlowFailed, discard.FlowClientGone, discard.FlowNoOutput, discard.FlowUnwired, discard.FlowResolved} {
 		r.clk.Advance(time.Millisecond)
 		r.m.Discarded(DiscardOf(reason, "NAME", &mqi.MD{Persistence: mqi.MQPER_PERSISTENT}))
 		r.wantHistory("discard *1P")

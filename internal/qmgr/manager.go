@@ -26,6 +26,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/observe"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -100,7 +101,7 @@ type Manager struct {
 
 	stamps   msghead.Stamps
 	discards *discard.Ledger
-	tracer   tracer
+	recorder *observe.Recorder
 	keyQuota *membudget.Quota // for the selector indexes of all queues
 
 	deadLetters deadLetters
@@ -236,7 +237,8 @@ func newManager(o Options) (*Manager, error) {
 	}
 	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(o.Clock),
 		o.Clock.Now)
-	m.tracer = tracer{hub: o.Trace, clock: o.Clock, discards: m.discards, history: o.History, choosesSome: o.History.ChoosesAny()}
+	m.recorder = observe.New(observe.Options{Clock: o.Clock, Ledger: m.discards, Trace: o.Trace, History: o.History,
+		ControlQueues: controlQueues})
 	m.access = newAccess(m)
 	m.instrument()
 	m.hosted = m.newSupervisor()

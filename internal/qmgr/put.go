@@ -109,11 +109,8 @@ func (p *putting) send() error {
 	if rc := p.stageIfMemoryAllows(); rc != 0 {
 		return p.failure(rc)
 	}
-	if u := p.unit; u != nil && (u.noted > 0 || p.c.byOperator || p.c.m.opt.Trace.Observed()) {
-		if p.c.byOperator {
-			p.noteOperatorsPut()
-		}
-		p.h.traceSource(p.c).describePuts(u.puts[u.summedPuts:])
+	if u := p.unit; u != nil {
+		p.describeStaged(u.puts[u.summedPuts:])
 	}
 	if err := p.commit(); err != nil {
 		return p.commitFailed(err)
@@ -196,7 +193,7 @@ func (p *putting) deliver() {
 		p.c.m.deliver(p.unit)
 	}
 	if p.handoff.getter != nil {
-		p.handoff.complete(p.by, p.h.traceSource(p.c), p.head, len(p.body))
+		p.handoff.complete(p.by, p.h.source(p.c), p.head, len(p.body))
 	}
 	p.endPacing()
 }

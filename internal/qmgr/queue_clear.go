@@ -12,7 +12,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
-	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // Clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
@@ -21,7 +20,7 @@ func (q *Queue) Clear(ctx context.Context) (failure error) {
 	by, total := changelog.ActorOf(ctx), 0
 	defer func() {
 		q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total)
-		q.noteClear(by, total, failure == nil)
+		q.recordClear(by, total, failure == nil)
 	}()
 	for {
 		size := clearBatch
@@ -65,7 +64,7 @@ func (q *Queue) clearBatch(by changelog.Actor, limit *DiscardLimit, size int, fi
 	if first && n == size { // more commits may follow
 		q.m.opt.Changes.Discarding(by, q.obj.Name)
 	}
-	q.traceRemovals(u, trace.Clear, trace.Party{Application: cmp.Or(by.Application, by.Origin), User: by.User, Address: by.Address, PID: by.PID})
+	q.recordCleared(u.gets, by)
 	if err := q.m.commit(u); err != nil {
 		return 0, storeReason("CLEAR QLOCAL", q.obj.Name, err)
 	}

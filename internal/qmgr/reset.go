@@ -54,7 +54,7 @@ func removeStale(m *Manager, queues []*Object) (failure error) {
 	removed := map[string]int{}
 	defer func() {
 		for _, o := range queues {
-			o.Queue.noteClear(byReset, removed[o.Name], failure == nil)
+			o.Queue.recordClear(byReset, removed[o.Name], failure == nil)
 		}
 	}()
 	for {

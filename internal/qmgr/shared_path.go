@@ -22,15 +22,7 @@ func (p *putRef) rememberChannelPath(md *mqi.MD, body []byte) {
 	}
 	target := bytes.TrimRight(body[remoteQMgrOffset:][:mqi.MQ_Q_MGR_NAME_LENGTH], " \x00")
 	if p.q.obj.Def().Get("USAGE") == "XMITQ" && group.PutForChannel(string(target)) {
-		p.tracePath(backend.PathChannel)
-	}
-}
-
-// tracePath replaces the put's event, which a trace may be reading, with one that names the path.
-func (p *putRef) tracePath(path string) {
-	if p.traced != nil {
-		p.traced = new(*p.traced)
-		p.traced.Path = path
+		p.record = p.record.WithPath(backend.PathChannel)
 	}
 }
 
@@ -42,7 +34,7 @@ func (w *sharedWork) tracePaths() {
 	}
 	for i, p := range w.unit.Puts {
 		if p.Queue == xmitq.IGQQueue {
-			w.targets[i].tracePath(path)
+			w.targets[i].record = w.targets[i].record.WithPath(path)
 		}
 	}
 }

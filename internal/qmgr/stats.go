@@ -33,7 +33,7 @@ func (q *Queue) countRemoved(kind statistics.Kind, n int) {
 // putDone counts MQPUT and MQPUT1, and raises the event that a failure causes.
 func (c *Conn) putDone(op string, h *handle, md *mqi.MD, size int, err error) {
 	c.updateSummary()
-	c.traceRefusedMessage(op, h, md, err)
+	c.recordRefusedMessage(op, h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_PUT_INHIBITED {
 		c.inhibited(h.name, rc)
@@ -56,7 +56,7 @@ func (c *Conn) getDone(h *handle, md *mqi.MD, gmo *mqi.GMO, size int, err error)
 		return
 	}
 	c.updateSummary()
-	c.traceRefusedMessage("MQGET", h, md, err)
+	c.recordRefusedMessage("MQGET", h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_GET_INHIBITED {
 		c.inhibited(h.name, rc)

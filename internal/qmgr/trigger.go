@@ -33,7 +33,7 @@ func (m *Manager) trigger(u *uow, q *Queue, now bool) bool {
 	w := &q.cfg.Load().watch
 	tm, why := m.triggerMessage(q, w)
 	if why != discard.None {
-		traceNoTrigger(q, why)
+		q.recordNoTrigger(why)
 		return false
 	}
 	if !q.triggers(w.trigger, m.opt.Clock.Now()) {

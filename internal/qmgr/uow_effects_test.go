@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr/observe"
 )
 
 var errLostPut = errors.New("a put failed")
@@ -58,6 +59,8 @@ func number(v reflect.Value, n int) bool {
 	case v.Kind() == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		return number(v.Elem(), n)
+	case v.Type() == reflect.TypeFor[observe.Record](): // it has only pointers
+		return number(v.Field(0), n)
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
 			if v.Field(i).Kind() != reflect.Pointer && number(v.Field(i), n) {

@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/observe"
 )
 
 // RejectDetached moves the one message that a unit has got to its queue's BOQNAME, or else disposes of it by the policy, and commits
@@ -21,7 +22,7 @@ func (c *Conn) RejectDetached(d *Detached, why mqi.RC, policy mover.Policy) (que
 			c.m.undo(u, c.opt.ApplName)
 			return err
 		}
-		traceSource{conn: c}.describePuts(u.puts)
+		describePuts(u.puts, observe.Source{Caller: c.caller()})
 		return commitError(op, queue, c.m.commit(u))
 	})
 	return queue, err

@@ -46,19 +46,17 @@ func (c *Conn) updateSummary() {
 	for ; int(u.summedPuts) < len(u.puts); u.summedPuts++ {
 		put := &u.puts[u.summedPuts]
 		s.addQueue(put.q)
-		c.traceInWork(put.traced)
-		c.noteInWork(put.noted)
+		c.recordInWork(put.record)
 		persistent = persistent || put.shared()
 	}
 	for ; int(u.summedGets) < len(u.gets); u.summedGets++ {
 		get := &u.gets[u.summedGets]
 		s.addQueue(get.q)
-		c.traceInWork(get.traced)
-		c.noteInWork(get.noted)
+		c.recordInWork(get.record)
 		persistent = persistent || get.shared()
 	}
-	for i := len(u.notes) - 1; i >= 0 && !u.notes[i].InUnit; i-- {
-		c.noteInWork(u.notes[i])
+	for i := len(u.notes) - 1; i >= 0 && !u.notes[i].IsInUnit(); i-- {
+		c.recordInWork(u.notes[i])
 	}
 	s.puts.Store(u.summedPuts)
 	s.gets.Store(u.summedGets)
