@@ -203,10 +203,7 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
 	}
-	markers, err := m.subs.readMarkers()
-	if err == nil {
-		err = m.subs.loadClears()
-	}
+	markers, err := m.subs.catchUp.Load()
 	if err != nil {
 		m.cancel()
 		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
@@ -274,7 +271,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.subs.runTopics)
 	m.wg.Go(m.subs.runSweeps)
 	m.wg.Go(m.subs.runExpiry)
-	m.wg.Go(m.subs.runCatchUp)
+	m.wg.Go(func() { m.subs.catchUp.Run(m.ctx, m.opt.Clock) })
 	if err := m.addSystemObjects(ctx); err != nil {
 		m.opt.Log.Error().Err(err).Msg("missing SYSTEM objects could not be created; the next start tries again")
 	}
@@ -334,7 +331,7 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	if mode != store.Preempt {
 		m.subs.logUnsaved(m.subs.retain.CloseRecords())
-		m.subs.saveBehind(m.subs.catchUp.all(), nil)
+		m.subs.catchUp.ConfirmMarkers()
 	}
 	m.cancel()
 	recordStopLosses(m, mode)

@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -17,6 +19,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// The stored keys of package catchup, which must not change.
+const (
+	behindPrefix    = "sub-behind/"
+	clearPrefix     = "sub-clear/"
+	deadLetteredKey = "sub-dead-lettered"
 )
 
 // till is a durable subscription to p/# whose queue takes four messages.
@@ -51,7 +60,7 @@ func (r till) clearAsMQTT(topic string) {
 // expect catches up, and then empties the queue.
 func (r till) expect(want string) {
 	r.t.Helper()
-	r.m.subs.catchUpAll()
+	r.m.subs.catchUp.Round()
 	h := openFor(r.t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
 	defer r.close(r.c, h, 0)
 	if got := r.all(r.c, h); got != want {
@@ -62,7 +71,7 @@ func (r till) expect(want string) {
 // expectBodies is expect for a subscriber that gets empty publications.
 func (r till) expectBodies(want ...string) {
 	r.t.Helper()
-	r.m.subs.catchUpAll()
+	r.m.subs.catchUp.Round()
 	h := openFor(r.t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)
 	defer r.close(r.c, h, 0)
 	var got []string
@@ -83,7 +92,7 @@ func (r till) expectCaughtUp() {
 	r.expect("")
 	stored := 0
 	_ = r.m.RangeState(store.TableMeta, []byte(behindPrefix), func(_, _ []byte) error { stored++; return nil })
-	if behind := len(r.m.subs.catchUp.all()); behind+stored != 0 {
+	if behind := r.m.subs.catchUp.Len(); behind+stored != 0 {
 		r.t.Fatalf("%d subscriptions are behind, and %d are stored as such", behind, stored)
 	}
 }
@@ -338,7 +347,7 @@ func TestSubscriberCatchesUpAfterItsQueueRefusedARetainedValue(t *testing.T) {
 			r.retain("p/a", "1 2 3 4")
 			r.clearAsMQTT("p/a")
 			r.expect("1 2 3 4")
-			r.m.subs.catchUpAll()
+			r.m.subs.catchUp.Round()
 			if depth := r.m.Lookup(ClassQueue, "TILL").Queue.depth(); depth != 1 {
 				t.Fatalf("%d messages follow, want the empty one", depth)
 			}
@@ -568,10 +577,12 @@ func TestStartRemovesStoredClearsThatNobodyNeeds(t *testing.T) {
 		}, 1, 0},
 		"it is beyond the bound": {"DLQ", func(r till) {
 			head := msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})
-			r.m.SubmitState(deadLetteredEntry())
+			r.m.SubmitState(StateEntry{store.TableMeta, []byte(deadLetteredKey), []byte{1}})
 			for i := range 5 {
 				topic := strings.Repeat("x", missed.MaxBytes/4-1000+i)
-				r.m.SubmitState(clearEntry(topic, missed.Clear{Head: head}))
+				sum := sha256.Sum256([]byte(topic))
+				value := binary.BigEndian.AppendUint32([]byte{1, 0, 0, 0, 0, 0, 0, 0, 0}, uint32(len(topic))) // version 1 and number 0
+				r.m.SubmitState(StateEntry{store.TableMeta, append([]byte(clearPrefix), sum[:]...), slices.Concat(value, []byte(topic), head)})
 			}
 		}, 5, 4},
 	} {
@@ -594,19 +605,10 @@ func TestKeptClearIsEncodedOnceForAllSubscribers(t *testing.T) {
 	}
 	allocations := func() float64 { return testing.AllocsPerRun(10, func() { r.clearAsMQTT("wide") }) }
 	ordinary := allocations()
-	r.m.subs.catchUp.deadLettered.Store(true)
+	r.m.subs.catchUp.KeepLaterClears(nil)
 	if kept := allocations(); kept >= ordinary+50 {
 		t.Errorf("a clear has %v allocations, and %v once it is kept", ordinary, kept)
 	}
-}
-
-func FuzzStoredClear(f *testing.F) {
-	f.Add(clearEntry("p/a", missed.Clear{Number: 7, Head: msghead.Encode(&msghead.Head{MD: mqi.DefaultMD()})}).Value)
-	f.Fuzz(func(t *testing.T, value []byte) {
-		if last, valid := decodeClear(value); valid && !slices.Equal(clearEntry(last.Topic, last).Value, value) {
-			t.Errorf("%x reads as %+v", value, last)
-		}
-	})
 }
 
 func TestSubscriberCatchesUpWithMoreTopicsThanAreListed(t *testing.T) {
@@ -618,7 +620,7 @@ func TestSubscriberCatchesUpWithMoreTopicsThanAreListed(t *testing.T) {
 		r.retain("p/"+want[i]+strings.Repeat("x", length), want[i])
 	}
 	r.ok("ALTER QLOCAL(TILL) PUT(ENABLED) MAXDEPTH(5000)")
-	r.m.subs.catchUpAll()
+	r.m.subs.catchUp.Round()
 	got := strings.Fields(r.all(r.c, openFor(t, r.c, "TILL", mqi.MQOO_INPUT_SHARED)))
 	if slices.Sort(got); !slices.Equal(got, want) {
 		t.Errorf("the subscriber got %v", got)
@@ -636,7 +638,7 @@ func TestValuesOfASlowSubscriberNeverGoBackwards(t *testing.T) {
 	defer published.Store(true)
 	workers.Go(func() {
 		for !published.Load() {
-			r.m.subs.catchUpAll()
+			r.m.subs.catchUp.Round()
 		}
 	})
 	var retained, last [topics]int
@@ -673,7 +675,7 @@ func TestValuesOfASlowSubscriberNeverGoBackwards(t *testing.T) {
 	workers.Wait()
 	for range topics {
 		read()
-		r.m.subs.catchUpAll()
+		r.m.subs.catchUp.Round()
 	}
 	if read(); last != retained {
 		t.Errorf("the subscriber ended on %v, want %v", last, retained)

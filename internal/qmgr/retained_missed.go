@@ -7,10 +7,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // How a subscription falls behind: its queue refuses the copy of a retained publication, or takes an old copy again, as from the
-// dead-letter queue. While it is behind, units of work track all its copies. retained_catchup.go sends the current values.
+// dead-letter queue. While it is behind, units of work track all its copies. Package catchup sends the current values.
 
 // tracksCopies reports whether the copies can make a subscription fall behind or catch up. Those of catching up and their streaming copies
 // do not, because they are made during missed.Topics.Send.
@@ -32,26 +33,11 @@ func (u *uow) track(c *missed.Copy) *missed.Copy {
 	return c
 }
 
-// fallBehind begins to track a copy of a subscription that need not be behind yet. The caller must see that the copy is settled.
-func (subs *Subscriptions) fallBehind(s *pubsub.Sub, topic string) *missed.Copy {
-	for {
-		b := s.Owner.(*subState).behind.Load()
-		if b == nil {
-			b = subs.catchUp.add(s, missed.New(&subs.catchUp.budget))
-		}
-		tracked := b.Begin(topic)
-		if tracked != nil {
-			return tracked
-		}
-		s.Owner.(*subState).behind.CompareAndSwap(b, nil) // it has just caught up
-	}
-}
-
 // trackFate puts a subscription behind if it has lost the copy of a retained value that may fit later. Call it after the put of a copy.
 // tracked is the result of trackIfBehind. refusal is 0 for a copy beyond the share of QoS 0.
 func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, result fate, refusal mqi.RC) {
 	if result == copyQueued || result == copyHandedOff {
-		if p.clears && !p.clearKept && c.m.subs.catchUp.deadLettered.Load() && getsRetained(s) && c.tracksCopies() {
+		if p.clears && !p.clearKept && c.m.subs.catchUp.KeepsAllClears() && getsRetained(s) && c.tracksCopies() {
 			c.keepClear(p)
 		}
 		return
@@ -61,7 +47,7 @@ func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, 
 	setsValue := p.retained || p.clears || p.opts&mqi.MQPMO_RETAIN != 0
 	concerned := setsValue && getsRetained(s) && c.tracksCopies()
 	if concerned && result == copyDeadLettered {
-		c.keepLaterClears()
+		c.m.subs.catchUp.KeepLaterClears(c.writingTx())
 	}
 	if !lost || !mayFitLater || !concerned {
 		if tracked != nil {
@@ -70,7 +56,7 @@ func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, 
 		return
 	}
 	if tracked == nil {
-		tracked = c.u.track(c.m.subs.fallBehind(s, p.topic))
+		tracked = c.u.track(c.m.subs.catchUp.FallBehind(s, p.topic))
 	}
 	number := p.number
 	if number == 0 { // its commit will number it
@@ -83,10 +69,30 @@ func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, 
 	switch b := s.Owner.(*subState).behind.Load(); {
 	case b == nil, !p.persistent() && !p.clears: // the subscription has ended, or a crash would take the value too
 	case c.writing:
-		b.addMarkerToUnit(c.u)
+		b.AddMarker(&c.u.tx)
 	default:
-		c.m.subs.saveMarker(b, number)
+		c.m.subs.catchUp.SaveMarker(b, number)
 	}
+}
+
+// writingTx returns the transaction of the unit of work if that is being written, and otherwise nil.
+func (c *copier) writingTx() *store.Tx {
+	if c.writing {
+		return &c.u.tx
+	}
+	return nil
+}
+
+// keepClear has the clear stored for the subscriptions that need it later, and returns its encoded header.
+func (c *copier) keepClear(p *publication) []byte {
+	head := *p.head
+	if p.arrival != nil {
+		head.Deliver |= retain.FromPeer
+	}
+	encoded := msghead.Encode(&head)
+	c.m.subs.catchUp.KeepClear(p.topic, encoded, c.writingTx())
+	p.clearKept = true
+	return encoded
 }
 
 // trackRetriedCopy puts a subscription behind if a message is a copy that this queue manager once made for it, because that value may have
@@ -94,15 +100,15 @@ func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, 
 // work, or withdraw them.
 func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body []byte) []*missed.Copy {
 	md := &head.MD
-	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 && subs.catchUp.clears.Empty() ||
+	if md.PutApplType != mqi.MQAT_QMGR_PUBLISH || subs.tree.RetainedCount() == 0 && !subs.catchUp.HasClears() ||
 		md.PutApplName != mqi.Cut(subs.m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH) {
 		return nil
 	}
 	topic := topicOfCopy(head, body)
 	current, found := subs.tree.RetainedRefOf(topic)
 	number := retain.Number(current)
-	if !found && !subs.catchUp.clears.Empty() {
-		number, found = subs.renewClear(topic, missed.StampOf(*md, body))
+	if !found && subs.catchUp.HasClears() {
+		number, found = subs.catchUp.RenewClear(topic, missed.StampOf(*md, body))
 	}
 	if !found {
 		return nil
@@ -114,11 +120,11 @@ func (subs *Subscriptions) trackRetriedCopy(q *Queue, head *msghead.Head, body [
 			continue
 		}
 		if t, rc := subs.previewDestination(cfg, body); rc == 0 && t.q == q {
-			tracked := subs.fallBehind(s, topic)
+			tracked := subs.catchUp.FallBehind(s, topic)
 			tracked.Retried(number, missed.StampOf(*md, body))
 			copies = append(copies, tracked)
 			if b := s.Owner.(*subState).behind.Load(); b != nil {
-				subs.saveMarker(b, number)
+				subs.catchUp.SaveMarker(b, number)
 			}
 		}
 	}

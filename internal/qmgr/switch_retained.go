@@ -7,7 +7,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 )
 
@@ -96,7 +95,7 @@ func (before *predecessors) passOnMissed(s *pubsub.Sub) {
 		}
 	}
 	if first != math.MaxUint64 && getsRetained(s) {
-		subs.saveMarker(subs.catchUp.add(s, missed.Restored(&subs.catchUp.budget, first)), first)
+		subs.catchUp.PutBehindFrom(s, first)
 	}
 }
 
