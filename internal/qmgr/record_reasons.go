@@ -75,13 +75,13 @@ func (c *Conn) recordRefusal(call string, e trace.Event, md *mqi.MD, err error) 
 	cc, rc := mqi.Reason(err)
 	if cc != mqi.CCFailed || rc == mqi.MQRC_NO_MSG_AVAILABLE ||
 		e.Opened == policyQueue && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME || // IBM's clients look for policies at every open
-		c.probing.Load() && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME ||
+		c.probing.Load() == probingName && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME ||
 		call == "MQGET" && rc == mqi.MQRC_CONNECTION_BROKEN { // the caller has cancelled its wait
 		return
 	}
 	e.Refused(call, rc)
 	var counted *observe.Count
-	if !trace.Routine(rc) && c.isApplicationOrChannel() {
+	if !trace.Routine(rc) && c.isApplicationOrChannel() && !c.isForRouteTrace(cmp.Or(e.Opened, e.Queue)) {
 		counted = &observe.Count{Application: cmp.Or(c.opt.ApplName, c.opt.Channel)}
 		if cause := errors.Unwrap(err); cause != nil {
 			counted.Detail = cause.Error()
@@ -92,13 +92,6 @@ func (c *Conn) recordRefusal(call string, e trace.Event, md *mqi.MD, err error) 
 
 // isApplicationOrChannel is false for the queue manager's own connections, which repeat a call that is refused.
 func (c *Conn) isApplicationOrChannel() bool { return !c.has(notAnApplication) || c.opt.Channel != "" }
-
-// Probe runs a call whose caller has an alternative if the object does not exist, so that 2085 is not reported as a refusal.
-func (c *Conn) Probe(call func() error) error {
-	c.probing.Store(true)
-	defer c.probing.Store(false)
-	return call()
-}
 
 // recordRefusedConnect keeps the event out of the frame of Connect, where it would double the stack of an idle connection.
 //

@@ -12,6 +12,9 @@ const native = mqi.Verbatim(mqi.MQENC_NATIVE)
 // PubSubID begins every message of distributed publish/subscribe, whatever its format. The digit is the version.
 const PubSubID = "QPS1"
 
+// RouteTraceReplies begins the name of the reply queue of dspmqrte. Its trace messages and their reports have that as their ReplyToQ.
+const RouteTraceReplies = "AMQ.DSPMQRTE."
+
 // Header is what MQXQH says: where a message goes, and its descriptor. MD has the fields of version 2 too; they travel
 // in an MQMDE behind the header when they say anything.
 type Header = mqi.XQH

@@ -47,7 +47,7 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		why := because(t.Reason, t.Detail)
 		switch {
 		case isLateReply(t):
-			why = "a reply came after dspmqrte, runmqsc or qmgrd network had stopped waiting; nothing needs to be defined"
+			why = "a reply came after runmqsc or qmgrd network had stopped waiting; nothing needs to be defined"
 		case t.Detail == "" && listed[f.Problem] <= maxPerProblem: // the detail could take a search of all queues
 			why = whyRefused(m, t)
 		}
@@ -119,8 +119,7 @@ func whyRefused(m *qmgr.Manager, t discard.Tally) string {
 
 // isLateReply reports whether a refusal concerns the temporary queue of a tool that has stopped waiting.
 func isLateReply(t discard.Tally) bool {
-	return mqi.RC(t.Code) == mqi.MQRC_UNKNOWN_OBJECT_NAME &&
-		(strings.HasPrefix(t.Object, "AMQ.DSPMQRTE.") || strings.HasPrefix(t.Object, "AMQ.MQSC."))
+	return mqi.RC(t.Code) == mqi.MQRC_UNKNOWN_OBJECT_NAME && strings.HasPrefix(t.Object, "AMQ.MQSC.")
 }
 
 func (e *Examiner) ofUndelivered() (list []Finding) {
@@ -164,7 +163,7 @@ func expiryDetail(d *qmgr.Def) string {
 	case objdef.CapTenths(d) > 0:
 		return fmt.Sprintf("the queue has CAPEXPRY(%d)", objdef.CapTenths(d))
 	case d.Get("USAGE") == "XMITQ":
-		return "the count includes the messages of dspmqrte, qmgrd network and distributed publish/subscribe"
+		return "the count includes the messages of qmgrd network and distributed publish/subscribe"
 	}
 	return ""
 }

@@ -20,7 +20,7 @@ const (
 	// InquiryReplies begins the name of an inquiry's reply queue. It is that of runmqsc -w, so that the same authority records apply.
 	InquiryReplies = "AMQ.MQSC."
 	// TraceReplies begins the name of the reply queue of dspmqrte.
-	TraceReplies = "AMQ.DSPMQRTE."
+	TraceReplies = xmitq.RouteTraceReplies
 
 	maxExpiry = 6000 // tenths of a second
 	maxSize   = 2 << 20

@@ -63,7 +63,11 @@ func (s *step) useOwnAuthority() {
 func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	hop.QMgr, hop.Queue, od.AlternateUserID = s.m.Name(), od.ObjectName, s.alternateUser
 	named := *od
-	h, err := s.c.Open(s.ctx, od, s.options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
+	var h qmgr.Handle
+	err := s.c.ProbeRoute(func() (err error) {
+		h, err = s.c.Open(s.ctx, od, s.options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
+		return err
+	})
 	if why := mover.Reason(err); why != 0 {
 		hop.Error = describe(why)
 		return hop
@@ -115,7 +119,8 @@ func (s *step) forward(h qmgr.Handle, od *mqi.OD, t route.Trace, hop route.Hop) 
 		hop.Forwarded, hop.Parted = false, true
 		return hop
 	}
-	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, data)); why != 0 {
+	err := s.c.ProbeRoute(func() error { return s.c.Put(s.ctx, h, &md, &pmo, data) })
+	if why := mover.Reason(err); why != 0 {
 		hop.Forwarded, hop.Error = false, describe(why)
 	}
 	hop.Queue = cmp.Or(pmo.ResolvedQName, hop.Queue) // intra-group queuing is chosen only now

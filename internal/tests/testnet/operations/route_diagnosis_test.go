@@ -125,7 +125,7 @@ func TestLateTraceReportsAskForNoDefinition(t *testing.T) {
 		top.Request(http.MethodPost, "/qmgrd/route?topic=news&wait=2")
 		mid.MQSC("START CHANNEL(MID.TOP)")
 		time.Sleep(time.Second)
-		wantTexts(t, top.Network().Text(0), "had stopped waiting", "!define the object")
+		wantTexts(t, top.Network().Text(0), "!AMQ.DSPMQRTE", "!define the object")
 		wantTexts(t, top.Log(), "!Define a route back")
 	})
 }

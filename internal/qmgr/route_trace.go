@@ -1,0 +1,50 @@
+package qmgr
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// A route trace (dspmqrte) looks for obstacles, and tells its caller of them. No application's message is refused or lost when it meets
+// one, so the ledger counts neither its refusals nor its expiry. A running trace still shows them.
+
+// The reasons for which a connection expects its calls to fail.
+const (
+	probingNothing int32 = iota
+	probingName          // see Probe
+	probingRoute         // see ProbeRoute
+)
+
+// Probe runs a call whose caller has an alternative if the object does not exist, so that 2085 is not reported as a refusal.
+func (c *Conn) Probe(call func() error) error {
+	c.probing.Store(probingName)
+	defer c.probing.Store(probingNothing)
+	return call()
+}
+
+// ProbeRoute runs a call that is made for a route trace, so that it is not counted if it is refused.
+func (c *Conn) ProbeRoute(call func() error) error {
+	c.probing.Store(probingRoute)
+	defer c.probing.Store(probingNothing)
+	return call()
+}
+
+// isForRouteTrace reports whether a call on an object sends a route trace, or passes one of its reports on.
+func (c *Conn) isForRouteTrace(opened string) bool {
+	return c.probing.Load() == probingRoute || strings.HasPrefix(opened, xmitq.RouteTraceReplies)
+}
+
+// isRouteTrace reports whether a message is a route trace or one of its reports, with or without a transmission header.
+func isRouteTrace(md *mqi.MD) bool {
+	return md.Persistence != mqi.MQPER_PERSISTENT && strings.HasPrefix(md.ReplyToQ, xmitq.RouteTraceReplies)
+}
+
+// mayBeRouteTrace reports whether a message must be read when it expires, to ask isRouteTrace. It searches the encoded header, because a
+// start decodes no texts.
+func mayBeRouteTrace(h *msghead.Head, encoded []byte) bool {
+	return h.Expire != 0 && h.MD.Persistence != mqi.MQPER_PERSISTENT && bytes.Contains(encoded, []byte(xmitq.RouteTraceReplies))
+}
