@@ -22,9 +22,17 @@ func (c *Conn) beginGated(op, object string) error {
 	if err := c.begin(op, object); err != nil {
 		return err
 	}
+	err := c.enterGate(op, object)
+	if err != nil {
+		c.verb.Unlock()
+	}
+	return err
+}
+
+// enterGate waits for the end of a pause. It fails if the connection breaks meanwhile.
+func (c *Conn) enterGate(op, object string) error {
 	admitted := c.m.conns.puts.Enter(&c.atGate, c.broken)
 	if !admitted {
-		c.verb.Unlock()
 		return mqi.E(op, object, c.end)
 	}
 	return nil
@@ -39,11 +47,7 @@ func (c *Conn) gateCommit(op string, retains bool) error {
 	if !retains {
 		return nil
 	}
-	admitted := c.m.conns.puts.Enter(&c.atGate, c.broken)
-	if !admitted {
-		return mqi.E(op, c.m.opt.Name, c.end)
-	}
-	return nil
+	return c.enterGate(op, c.m.opt.Name)
 }
 
 // endGated ends a call that may have passed the gate. Gathered publications count as a put in progress until their copies have been made.
