@@ -319,9 +319,9 @@ func (a *admission) eachCaller(m *move, visit func(now, next, after verdict)) {
 		if !auth.MatchStars(m.profile, channel) || !a.now.channels[channel].accepts && !a.after.channels[channel].accepts {
 			continue
 		}
-		now, after := a.doorOf(a.now, channel), a.doorOf(a.after, channel)
+		now, after := a.deciderOf(a.now, channel), a.deciderOf(a.after, channel)
 		m.copy(a.now, a.after)
-		next := a.doorOf(a.now, channel)
+		next := a.deciderOf(a.now, channel)
 		m.copy(a.now, saved)
 		for _, caller := range a.callers(channel) {
 			if rule, _ := auth.Mapping(m.rules, &caller.Query); rule != nil || m.rules == nil {

@@ -27,8 +27,8 @@ func (v verdict) within(other verdict) bool {
 	return !v.admitted() || v.user == other.user && strings.HasPrefix(v.tls, other.tls) && other.guards&^v.guards == 0
 }
 
-// doorOf returns how a channel decides under the present values of g.
-func (a *admission) doorOf(g *gates, channel string) func(auth.Attempt) verdict {
+// deciderOf returns how a channel decides under the present values of g.
+func (a *admission) deciderOf(g *gates, channel string) func(auth.Attempt) verdict {
 	e, policy := g.channels[channel], auth.Policy{}
 	if e.clients {
 		policy.ConnAuth = g.connAuth
