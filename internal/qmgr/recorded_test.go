@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -26,8 +27,7 @@ const recordedFile = "testdata/recorded.txt"
 
 var observers = []string{"trace", "history", "spans"}
 
-// Each way to put, get, expire and discard gives the trace, the history and spans their lines. An observer gets the same lines when it is
-// the only one, so none depends on the interest of another.
+// Each way to put, get, expire and discard gives the trace, the history and spans their lines.
 func TestEveryWayIsRecorded(t *testing.T) {
 	if *updateRecorded {
 		var sections []string
@@ -38,6 +38,19 @@ func TestEveryWayIsRecorded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	checkRecorded(t, observers...)
+}
+
+// An observer gets the same lines when it is the only one, so none depends on the interest of another.
+func TestEveryWayIsRecordedForEachObserverAlone(t *testing.T) {
+	testtier.Long(t)
+	for _, observer := range observers {
+		t.Run(observer, func(t *testing.T) { checkRecorded(t, observer) })
+	}
+}
+
+// checkRecorded runs the table with some of the observers.
+func checkRecorded(t *testing.T, on ...string) {
 	text, err := os.ReadFile(recordedFile)
 	if err != nil {
 		t.Fatal(err)
@@ -52,17 +65,14 @@ func TestEveryWayIsRecorded(t *testing.T) {
 	}
 	for _, way := range recordedWays {
 		t.Run(way.name, func(t *testing.T) {
-			t.Parallel()
-			for _, on := range [][]string{observers, {"trace"}, {"history"}, {"spans"}} {
-				var want strings.Builder
-				for line := range strings.Lines(sections[way.name]) {
-					if slices.Contains(on, strings.Fields(line)[0]) {
-						want.WriteString(line)
-					}
+			var want strings.Builder
+			for line := range strings.Lines(sections[way.name]) {
+				if slices.Contains(on, strings.Fields(line)[0]) {
+					want.WriteString(line)
 				}
-				if got := way.run(t, on...); got != want.String() {
-					t.Errorf("with %s, got\n%swant\n%s", on, got, &want)
-				}
+			}
+			if got := way.run(t, on...); got != want.String() {
+				t.Errorf("got\n%swant\n%s", got, &want)
 			}
 		})
 	}
@@ -90,7 +100,7 @@ type recordedRig struct {
 func (way recordedWay) run(t *testing.T, on ...string) string {
 	r, hub := &recordedRig{}, &trace.Hub{}
 	r.rig = newRig(t, started, when(way.onDisk, onDisk), func(base *rig) {
-		base.opt.Trace, base.opt.Distributor = hub, &forwarder{}
+		base.opt.Trace, base.opt.Distributor = hub, &neighbor{}
 		if way.inGroup {
 			r.group = &pathGroup{fakeGroup: newFakeGroup()}
 			base.opt.Sharing = r.group
@@ -205,6 +215,11 @@ func (l *spanLog) take() []string {
 	defer l.mu.Unlock()
 	return slices.Clone(l.lines)
 }
+
+// neighbor is a forwarder that can have proxy subscriptions.
+type neighbor struct{ forwarder }
+
+func (*neighbor) ProxiesAdded(pubsub.Peer, []pubsub.Pattern) {}
 
 // pathGroup is a group whose other member is QM2.
 type pathGroup struct {

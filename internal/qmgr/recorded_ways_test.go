@@ -20,6 +20,7 @@ const (
 	withDeadQ   = "DEFINE QLOCAL(DLQ)\nALTER QMGR DEADQ(DLQ)\n"
 	withFullQ   = "DEFINE QLOCAL(FULL) MAXDEPTH(0)\n"
 	withFullSub = withFullQ + "DEFINE SUB(S) TOPICSTR('t') DEST(FULL)\n"
+	interceptor = "DEFINE SUB(FIRST) TOPICSTR('t') DEST(Q) SUBLEVEL(5)\n"
 	withXmitQ   = "DEFINE QLOCAL(QM2) USAGE(XMITQ)\nDEFINE QREMOTE(R) RNAME(THERE) RQMNAME(QM2)\n"
 )
 
@@ -89,6 +90,12 @@ var recordedWays = []recordedWay{
 	}},
 	{name: "refused MQSUB", mqsc: "DEFINE TOPIC(T) TOPICSTR('t') SUB(DISABLED)", do: func(r *recordedRig) {
 		_, _, err := r.c.Subscribe(bg, subSD("t", mqi.MQSO_CREATE), r.openQ(r.c, "Q", inOut))
+		wantRC(r.t, err, mqi.MQRC_SUB_INHIBITED)
+	}},
+	{name: "refused subscription of an MQTT session", mqsc: "DEFINE TOPIC(T) TOPICSTR('t') SUB(DISABLED)", do: func(r *recordedRig) {
+		client, inbox, _ := r.session()
+		wantRC(r.t, client.MaySubscribe("t", true, true), mqi.MQRC_SUB_INHIBITED)
+		_, err := client.SubscribeInbox(bg, InboxSub{Name: "S", Filter: "t", Inbox: inbox, Durable: true})
 		wantRC(r.t, err, mqi.MQRC_SUB_INHIBITED)
 	}},
 	{name: "refused MQCONN", do: func(r *recordedRig) {
@@ -182,6 +189,24 @@ var recordedWays = []recordedWay{
 	{name: "publication without a subscriber", do: func(r *recordedRig) { r.pub("t", "m", 0, persistent) }},
 	{name: "publication that a selector rejects", mqsc: "DEFINE SUB(S) TOPICSTR('t') DEST(Q) SELECTOR('n > 3')",
 		do: func(r *recordedRig) { r.pub("t", "m", 0, persistent) }},
+	{name: "publication for a subscription on request", mqsc: "DEFINE SUB(S) TOPICSTR('t') DEST(Q) REQONLY(YES)",
+		do: func(r *recordedRig) { r.pub("t", "m", 0) }},
+	{name: "publication behind WILDCARD(BLOCK)", mqsc: "DEFINE TOPIC(T) TOPICSTR('a/t') WILDCARD(BLOCK)\nDEFINE SUB(S) TOPICSTR('#') DEST(Q)",
+		do: func(r *recordedRig) { r.pub("a/t", "m", 0) }},
+	{name: "publication for a lower SUBLEVEL", mqsc: withSub + interceptor, do: func(r *recordedRig) { r.pub("t", "m", 0) }},
+	{name: "publication for a proxy, intercepted", mqsc: interceptor, before: withProxy, do: func(r *recordedRig) { r.pub("t", "m", 0) }},
+	{name: "publication for a proxy, with a local scope", before: withProxy,
+		do: func(r *recordedRig) { r.pub("t", "m", mqi.MQPMO_SCOPE_QMGR) }},
+	{name: "publication for a group of subscriptions",
+		before: func(r *recordedRig) {
+			for _, topic := range []string{"a/t", "a/#"} {
+				sd := subSD(topic, mqi.MQSO_CREATE|mqi.MQSO_GROUP_SUB|mqi.MQSO_SET_CORREL_ID, named(topic))
+				sd.SubCorrelID = mqi.ID{7}
+				_, _, err := r.c.Subscribe(bg, sd, r.openQ(r.c, "Q", inOut))
+				r.check(err)
+			}
+		},
+		do: func(r *recordedRig) { r.pub("a/t", "m", 0) }},
 	{name: "publication, handed off on a chosen topic", chooses: true, mqsc: "DEFINE SUB(S) TOPICSTR('chosen') DEST(Q)",
 		do: func(r *recordedRig) {
 			getter, md, pmo := r.takes("Q", 1000, 0), mqi.DefaultMD(), mqi.DefaultPMO()
@@ -217,6 +242,18 @@ var recordedWays = []recordedWay{
 		r.check(err)
 		r.commit()
 	}},
+
+	{name: "dry runs, which keep their events to themselves", mqsc: withFullSub + "DEFINE TOPIC(U) TOPICSTR('u') SUBSCOPE(QMGR)",
+		do: func(r *recordedRig) {
+			var put, received DryRun
+			md := mqi.DefaultMD()
+			md.Persistence = mqi.MQPER_PERSISTENT
+			_ = put.Put(bg, r.m, admin, topicOD("t"), &md, []byte("m")) // the subscriber's queue refuses it
+			r.check(received.Receive(r.m, "u", nil))
+			if len(put.Events) < 2 || len(received.Events) != 1 {
+				r.t.Errorf("the dry runs have the events %v and %v", put.Events, received.Events)
+			}
+		}},
 
 	// Expiry.
 	{name: "expiry in the scan", before: withMessage(persistent, brief), do: (*recordedRig).scanLater},
@@ -275,6 +312,10 @@ func withMessage(change ...func(*mqi.MD)) func(*recordedRig) {
 	return func(r *recordedRig) { r.send("Q", 0, change...) }
 }
 
+func withProxy(r *recordedRig) {
+	r.check(r.m.subs.AddProxies(bg, pubsub.Peer{QMgr: "QM2"}, []pubsub.Pattern{{Topic: "t"}}))
+}
+
 func withSharedMessage(r *recordedRig) { r.send("SHARED", 0, persistent) }
 
 func (r *recordedRig) send(queue string, options int32, change ...func(*mqi.MD)) {
@@ -319,9 +360,9 @@ func (r *recordedRig) sendInGroup(direct bool) {
 	r.send(xmitq.IGQQueue, 0, persistent)
 }
 
-// forward publishes to the neighbor of a forwarder.
+// forward publishes with a copy for another queue manager.
 func (r *recordedRig) forward() {
-	r.m.opt.Distributor.(*forwarder).on = true
+	r.m.opt.Distributor.(*neighbor).on = true
 	r.pub("t", "m", 0, persistent)
 }
 
