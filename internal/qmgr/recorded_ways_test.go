@@ -49,7 +49,8 @@ var recordedWays = []recordedWay{
 		r.check(err)
 		r.put(r.c, h, "m", 0, persistent)
 	}},
-	{name: "put with a report", mqsc: "DEFINE QLOCAL(REPLY)", do: func(r *recordedRig) { r.send("Q", 0, persistent, asksFor(mqi.MQRO_COA)) }},
+	{name: "put with a report", mqsc: "DEFINE QLOCAL(REPLY)",
+		do: func(r *recordedRig) { r.send("Q", 0, persistent, asksFor(mqi.MQRO_COA)) }},
 	{name: "put with a streaming copy", mqsc: "DEFINE QLOCAL(IN) STREAMQ(Q)", do: func(r *recordedRig) { r.send("IN", 0, persistent) }},
 	{name: "put with a streaming copy on a topic", do: func(r *recordedRig) { r.send("IN", 0, persistent) },
 		mqsc: withSub + "DEFINE SUB(PICKY) TOPICSTR('t') DEST(Q) SELECTOR('n > 3')\nDEFINE TOPIC(T) TOPICSTR('t')\n" +
@@ -154,8 +155,10 @@ var recordedWays = []recordedWay{
 		}},
 
 	// Queue-sharing groups.
-	{name: "shared commit", inGroup: true, before: withSharedMessage, do: func(r *recordedRig) { r.moveAndEnd("SHARED", "SHARED", r.commit) }},
-	{name: "shared backout", inGroup: true, before: withSharedMessage, do: func(r *recordedRig) { r.moveAndEnd("SHARED", "SHARED", r.backout) }},
+	{name: "shared commit", inGroup: true, before: withSharedMessage,
+		do: func(r *recordedRig) { r.moveAndEnd("SHARED", "SHARED", r.commit) }},
+	{name: "shared backout", inGroup: true, before: withSharedMessage,
+		do: func(r *recordedRig) { r.moveAndEnd("SHARED", "SHARED", r.backout) }},
 	{name: "shared commit that the group refuses", inGroup: true, before: withSharedMessage, do: func(r *recordedRig) {
 		r.group.refusal = backend.ErrUnavailable
 		r.moveAndEnd("SHARED", "SHARED", func() { _ = r.c.Commit(bg) })
@@ -191,8 +194,9 @@ var recordedWays = []recordedWay{
 		do: func(r *recordedRig) { r.pub("t", "m", 0, persistent) }},
 	{name: "publication for a subscription on request", mqsc: "DEFINE SUB(S) TOPICSTR('t') DEST(Q) REQONLY(YES)",
 		do: func(r *recordedRig) { r.pub("t", "m", 0) }},
-	{name: "publication behind WILDCARD(BLOCK)", mqsc: "DEFINE TOPIC(T) TOPICSTR('a/t') WILDCARD(BLOCK)\nDEFINE SUB(S) TOPICSTR('#') DEST(Q)",
-		do: func(r *recordedRig) { r.pub("a/t", "m", 0) }},
+	{name: "publication behind WILDCARD(BLOCK)",
+		mqsc: "DEFINE TOPIC(T) TOPICSTR('a/t') WILDCARD(BLOCK)\nDEFINE SUB(S) TOPICSTR('#') DEST(Q)",
+		do:   func(r *recordedRig) { r.pub("a/t", "m", 0) }},
 	{name: "publication for a lower SUBLEVEL", mqsc: withSub + interceptor, do: func(r *recordedRig) { r.pub("t", "m", 0) }},
 	{name: "publication for a proxy, intercepted", mqsc: interceptor, before: withProxy, do: func(r *recordedRig) { r.pub("t", "m", 0) }},
 	{name: "publication for a proxy, with a local scope", before: withProxy,

@@ -582,7 +582,8 @@ func TestStartRemovesStoredClearsThatNobodyNeeds(t *testing.T) {
 				topic := strings.Repeat("x", missed.MaxBytes/4-1000+i)
 				sum := sha256.Sum256([]byte(topic))
 				value := binary.BigEndian.AppendUint32([]byte{1, 0, 0, 0, 0, 0, 0, 0, 0}, uint32(len(topic))) // version 1 and number 0
-				r.m.SubmitState(StateEntry{store.TableMeta, append([]byte(clearPrefix), sum[:]...), slices.Concat(value, []byte(topic), head)})
+				key := append([]byte(clearPrefix), sum[:]...)
+				r.m.SubmitState(StateEntry{store.TableMeta, key, slices.Concat(value, []byte(topic), head)})
 			}
 		}, 5, 4},
 	} {
