@@ -19,7 +19,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
-	"go.etcd.io/etcd/server/v3/embed"
+	etcdconfig "go.etcd.io/etcd/server/v3/config"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -70,9 +70,12 @@ func (c *child) rebuild(ctx context.Context) error {
 		return err
 	}
 	generation := max(config.generation()+1, time.Now().UnixMilli())
-	settings := config.etcdSettings("", c.etcdLogger().WithOptions(zap.IncreaseLevel(zapcore.PanicLevel)))
+	settings, err := config.etcdSettings("", c.etcdLogger().WithOptions(zap.IncreaseLevel(zapcore.PanicLevel)))
+	if err != nil {
+		return err
+	}
 	// Without the key, the node cannot reach its former peers.
-	settings.Dir, settings.PeerTLSInfo, settings.InitialClusterToken = dir, transport.TLSInfo{}, fmt.Sprint(config.Instance, generation)
+	settings.DataDir, settings.PeerTLSInfo, settings.InitialClusterToken = dir, transport.TLSInfo{}, fmt.Sprint(config.Instance, generation)
 	if last, err := commitLog(dir); err != nil {
 		c.logf(zerolog.WarnLevel, "The raft log is unusable, so this member's last writes may be missing: %v", err)
 	} else if err := runUntil(ctx, settings, func(s *server) bool { return s.AppliedIndex() >= last }); err != nil {
@@ -184,7 +187,7 @@ func commitLog(dir string) (last uint64, err error) {
 }
 
 // runUntil runs a node without a listener until a condition holds.
-func runUntil(ctx context.Context, settings *embed.Config, done func(*server) bool) error {
+func runUntil(ctx context.Context, settings etcdconfig.ServerConfig, done func(*server) bool) error {
 	s, err := startServer(settings)
 	if err != nil {
 		return err
@@ -200,10 +203,10 @@ func runUntil(ctx context.Context, settings *embed.Config, done func(*server) bo
 
 // foundCluster starts the new cluster's raft log. That must begin with a snapshot: otherwise a node that joins would replay
 // the log on an empty database.
-func foundCluster(ctx context.Context, settings *embed.Config) error {
+func foundCluster(ctx context.Context, settings etcdconfig.ServerConfig) error {
 	settings.SnapshotCount = 1
 	return runUntil(ctx, settings, func(s *server) bool {
-		snapshots, _ := wal.ValidSnapshotEntries(zap.NewNop(), datadir.ToWALDir(settings.Dir)) // the first one is empty
+		snapshots, _ := wal.ValidSnapshotEntries(zap.NewNop(), datadir.ToWALDir(settings.DataDir)) // the first one is empty
 		return len(snapshots) > 1 && closed(s.ReadyNotify()) && s.revokeLeases(ctx) == nil
 	})
 }

@@ -84,7 +84,10 @@ func (r *runner) run(ctx context.Context, cluster string, listener net.Listener)
 		return err
 	}
 	defer local.Close()
-	etcd := r.config.etcdSettings(cluster, r.etcdLogger())
+	etcd, err := r.config.etcdSettings(cluster, r.etcdLogger())
+	if err != nil {
+		return err
+	}
 	if r.smallSteps = r.config.available() < littleSpace; r.smallSteps {
 		etcd.CompactionBatchLimit = smallCompactionStep
 	}

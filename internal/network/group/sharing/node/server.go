@@ -1,44 +1,29 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"net/http"
-	"net/url"
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/embed"
+	etcdconfig "go.etcd.io/etcd/server/v3/config"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
-	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
 )
 
-// compactionStep is how many records one step of a compaction visits. It bounds the pages that the step copies.
-const compactionStep, smallCompactionStep = 128, 8
-
-// compactionReserve bounds how far etcd's own limit lies above the group's quota. Compaction copies the pages
-// that it changes, large messages included, and at etcd's limit even gets fail.
-const compactionReserve = 1 << 30
-
-func (c Config) quota() int64 { return cmp.Or(c.QuotaBytes, embeddedQuota) }
-
 // server is one run of an etcd node. etcd opens no port itself: one TLS listener carries both raft and client traffic.
 type server struct {
 	*etcdserver.EtcdServer
-	etcd       *embed.Etcd
 	client     *clientv3.Client
 	grpc       *grpc.Server
 	raft       http.Handler
@@ -48,38 +33,15 @@ type server struct {
 	endCalls context.CancelFunc
 }
 
-// etcdSettings configures a node. cluster lists the nodes that a new one joins, and is otherwise empty.
-func (c Config) etcdSettings(cluster string, log *zap.Logger) *embed.Config {
-	self := []url.URL{{Scheme: "https", Host: c.Advertise}}
-	settings := embed.NewConfig()
-	settings.Name, settings.Dir = c.Instance, c.Path(etcdDir)
-	settings.ListenPeerUrls, settings.ListenClientUrls = nil, nil
-	settings.AdvertisePeerUrls, settings.AdvertiseClientUrls = self, self
-	settings.InitialCluster, settings.InitialClusterToken = c.Instance+"="+scheme+c.Advertise, c.Instance
-	if cluster != "" {
-		settings.InitialCluster, settings.ClusterState = cluster, embed.ClusterStateFlagExisting
-	}
-	settings.PeerTLSInfo = transport.TLSInfo{CertFile: c.Path(certFile), KeyFile: c.Path(KeyFile), TrustedCAFile: c.Path(certFile), ServerName: c.serverName()}
-	settings.QuotaBackendBytes = c.quota() + min(c.quota(), compactionReserve)
-	settings.ElectionMs = uint(min(max(c.LeaseSeconds*100, 500), 1000))
-	settings.TickMs = settings.ElectionMs / 10
-	settings.SnapshotCount, settings.SnapshotCatchUpEntries, settings.MaxWalFiles = maxEntries, maxEntries, 0 // see raftLog
-	settings.CompactionBatchLimit, settings.CompactionSleepInterval = compactionStep, time.Millisecond
-	settings.MaxLearners = sharing.MaxMembers
-	settings.StrictReconfigCheck = false // it delays every change by five seconds; rebalance checks reachability instead
-	settings.ZapLoggerBuilder = embed.NewZapLoggerBuilder(log)
-	return settings
-}
-
-func startServer(settings *embed.Config) (*server, error) {
-	e, err := embed.StartEtcd(settings)
+func startServer(settings etcdconfig.ServerConfig) (*server, error) {
+	etcd, err := etcdserver.NewServer(settings)
 	if err != nil {
 		return nil, err
 	}
-	rpc := v3rpc.Server(e.Server, nil, nil, grpc.StaticStreamWindowSize(windowSize), grpc.StaticConnWindowSize(windowSize),
+	etcd.Start()
+	rpc := v3rpc.Server(etcd, nil, nil, grpc.StaticStreamWindowSize(windowSize), grpc.StaticConnWindowSize(windowSize),
 		grpc.NumStreamWorkers(uint32(2*runtime.GOMAXPROCS(0))))
-	s := &server{EtcdServer: e.Server, etcd: e, client: v3client.New(e.Server), grpc: rpc,
-		raft: withReadLimit(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server))}
+	s := &server{EtcdServer: etcd, client: v3client.New(etcd), grpc: rpc, raft: withReadLimit(etcdhttp.NewPeerHandler(settings.Logger, etcd))}
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -109,7 +71,7 @@ func (s *server) stop(listener io.Closer) {
 	s.client.Close()
 	s.endCalls()
 	s.grpc.Stop()
-	s.etcd.Close()
+	s.Stop()
 	listener.Close()
 }
 

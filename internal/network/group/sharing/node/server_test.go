@@ -35,7 +35,11 @@ func TestWatchThatArrivesDuringAStopDoesNotBlockIt(t *testing.T) {
 	if err := Create(t.Context(), &c, "", nil); err != nil {
 		t.Fatal(err)
 	}
-	s, err := startServer(c.etcdSettings("", zap.NewNop()))
+	settings, err := c.etcdSettings("", zap.NewNop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := startServer(settings)
 	if err != nil {
 		t.Fatal(err)
 	}
