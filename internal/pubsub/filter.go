@@ -176,8 +176,26 @@ func (f *Filter) Match(topic string) bool {
 		return f.exact == topic
 	case f.scheme == SchemeChar:
 		return f.matchRunes(topic)
+	case f.least == len(f.kind):
+		return f.matchEachLevel(topic)
 	}
 	return f.matchLevels(0, topic, topic != "")
+}
+
+// matchEachLevel is Match for a filter whose only wildcard is '+'. It has one level for each of the topic's, and so needs no automaton.
+func (f *Filter) matchEachLevel(topic string) bool {
+	more := topic != ""
+	for i, kind := range f.kind {
+		if !more {
+			return false
+		}
+		var level string
+		level, topic, more = nextLevel(topic)
+		if kind == literal && level != f.level[i] {
+			return false
+		}
+	}
+	return !more
 }
 
 // matchLevels reports whether the levels of a string, if more says that it has any, fit the filter's from one on.

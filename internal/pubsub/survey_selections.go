@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unsafe"
 )
 
 // The fold only proposes a Selection for each row. A row then has to count exactly the holders of its Selection, and the topics that
@@ -140,6 +141,7 @@ type divider struct {
 	*surveyor
 	claims []*claim // those that can select topics of the current child
 	branch int      // numbers the children from 1
+	topic  []byte   // the current topic's string
 }
 
 // divide counts the claims. Unless everyBranch is set, it visits only the branches that have proposed one.
@@ -153,7 +155,7 @@ func (s *surveyor) divide(claims []*claim, everyBranch bool, remainders *folder)
 			ofBranch[string(c.proposer.names[0].name)] = c
 		}
 	}
-	d := divider{surveyor: s}
+	d, prefix := divider{surveyor: s}, s.from.Prefix()
 	s.current = new(tally)
 	s.run(func(*Node) {
 		s.children(func(child *Node) {
@@ -166,6 +168,7 @@ func (s *surveyor) divide(claims []*claim, everyBranch bool, remainders *folder)
 			}
 			rest := s.current
 			rest.reset()
+			d.topic = append(append(d.topic[:0], prefix...), s.t.mem.name(child)...)
 			d.visit(child, 1)
 			if rest.Topics > 0 {
 				rest.rank = s.measure(&rest.Counts)
@@ -187,8 +190,9 @@ func (d *divider) visit(n *Node, chain int64) *claim {
 			below = 1
 		}
 		var common *claim
-		first := true
+		first, length := true, len(d.topic)
 		d.children(func(child *Node) {
+			d.topic = append(append(d.topic[:length], '/'), d.t.mem.name(child)...)
 			c := d.visit(child, below)
 			if first {
 				common, first = c, false
@@ -214,18 +218,12 @@ func (d *divider) visit(n *Node, chain int64) *claim {
 	return owner
 }
 
-// claimOf returns the first claim that selects a topic, or nil. It marks the later ones that select it too.
+// claimOf returns the first claim that selects the current topic, or nil. It marks the later ones that select it too.
 func (d *divider) claimOf(n *Node) (first *claim) {
-	topic := ""
+	topic := unsafe.String(unsafe.SliceData(d.topic), len(d.topic)) // Match does not keep it
 	for _, c := range d.claims {
-		if !d.t.admits(c.filter, n) {
-			continue
-		}
-		if topic == "" {
-			topic = d.t.mem.topic(n)
-		}
 		switch {
-		case !c.filter.Match(topic):
+		case !d.t.admits(c.filter, n) || !c.filter.Match(topic):
 		case first == nil:
 			first = c
 		default:

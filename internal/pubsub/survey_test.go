@@ -97,3 +97,28 @@ func BenchmarkSurveyMillion(b *testing.B) {
 		})
 	}
 }
+
+// One retained publication at another level makes the survey count its row's selection in a second descent.
+func BenchmarkSurveyMillionWithAnOddTopic(b *testing.B) {
+	for shape, format := range map[string]string{"flat": "a/%d", "nested": "a/%032x/status"} {
+		tr, _ := newTree(b, time.Minute)
+		retain := func(topic string) {
+			touch(b, tr, topic)
+			_, _, err := tr.SetRetained(topic, Retention{Ref: 2, Size: 10})
+			must(b, err)
+		}
+		retain("a/odd/one/out")
+		for i := 0; tr.Count() < 1e6; i++ {
+			retain(fmt.Sprintf(format, i))
+		}
+		for _, selects := range []bool{false, true} {
+			b.Run(fmt.Sprint(shape, "/select=", selects), func(b *testing.B) {
+				query := topLevel
+				query.Select = selects
+				for b.Loop() {
+					tr.Survey(b.Context(), query)
+				}
+			})
+		}
+	}
+}
