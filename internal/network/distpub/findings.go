@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
@@ -18,6 +19,9 @@ const longSilence = 3 * time.Second
 
 // switchReported is how long an unconfirmed switch of parents is a finding.
 const switchReported = time.Hour
+
+// noAnswer does not say that the peer has sent none, because its answer may be waiting on the way.
+const noAnswer = "no answer from it has been read; check the channels in both directions, and its PSMODE"
 
 const withoutParent = "until it is ACTIVE, publications stay with this queue manager and its other neighbors, and are not sent to it later"
 
@@ -91,28 +95,37 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 		switch {
 		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.Awaits(r.Name):
 			continue
-		case mover.Full(rc):
-			f.Cause = "no message can be put for it: " + describe(rc) + "; start its channel, or raise the limit of its transmission queue"
 		case rc != 0:
-			f.Cause = "no message can be put for it: " + describe(rc) + "; it needs a transmission queue or alias with its name"
+			f.Cause = "no message can be put for it: " + describe(rc) + "; " + unreachableRemedy(rc)
 		case r.Status == "STOPPING" && r.Name == state.Old.Name:
 			f.Severe, f.Problem = false, diagnosis.MoveWaits
 			f.Cause = "it carries the publications until the route through " + state.Parent.Name + " works; naming it in PARENT cancels the move"
 		case r.Status == "STARTING" && r.Name == state.Candidate():
 			f.Severe = false
 			f.Cause = "it has accepted, but the route between it and " + state.Old.Name + " is not confirmed; check the channels along it"
-		case r.Status == "ERROR":
+		case r.Status == "ERROR" && e.mode() != "ENABLED":
 			f.Cause = "this queue manager has PSMODE(" + e.mode() + "); set PSMODE(ENABLED)"
 		case r.Status == "REFUSED" && admin:
 			f.Cause = "it has refused this child: " + state.Parent.Refusal
 		case r.Status == "REFUSED":
 			f.Cause = "it has refused this child; qmgrd log has the cause"
 		case r.Status == "STARTING" && r.Type == "PARENT" && !state.Serving().Active:
-			f.Severe, f.Cause = false, "it has not answered; check the channels in both directions, and its PSMODE; "+withoutParent
+			f.Severe, f.Cause = false, noAnswer+"; "+withoutParent
 		default:
-			f.Severe, f.Cause = false, "it has not answered; check the channels in both directions, and its PSMODE"
+			f.Severe, f.Cause = false, noAnswer
 		}
 		list = append(list, f)
 	}
 	return list
+}
+
+// unreachableRemedy says what helps if a put for a neighbor fails with a reason code.
+func unreachableRemedy(rc mqi.RC) string {
+	switch {
+	case mover.Full(rc):
+		return "see that its channel runs, or raise the limit of its transmission queue"
+	case rc == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR:
+		return "it needs a transmission queue or alias with its name"
+	}
+	return "correct that in its transmission queue, or in the alias with its name"
 }

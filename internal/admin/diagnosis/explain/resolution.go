@@ -123,7 +123,7 @@ func (x *explanation) refuser(rc mqi.RC) string {
 	switch {
 	case cause == discard.PublicationFailed && refused != nil:
 		return fmt.Sprintf("%s, and the topic has %s", cmp.Or(refused.Queue, refused.DestinationQMgr)+" refuses it", x.topicValues(pubsub.PMSGDLV, pubsub.NPMSGDLV, pubsub.USEDLQ))
-	case refused != nil && refused.Code == rc:
+	case refused != nil && refused.Code == rc && slices.ContainsFunc(x.path(), mustDuplicate):
 		return "STRMQOS(MUSTDUP) requires the copy on " + refused.Queue
 	case cause == discard.NotAuthorized:
 		return x.run.Authority[len(x.run.Authority)-1]
@@ -138,6 +138,8 @@ func (x *explanation) refuser(rc mqi.RC) string {
 	}
 	return "the topic has " + x.topicValues(pubsub.PUB)
 }
+
+func mustDuplicate(d *qmgr.Def) bool { return d.Get("STRMQOS") == "MUSTDUP" }
 
 // refusedCopy says why a queue does not take a copy.
 func (x *explanation) refusedCopy(e *trace.Event) string {
