@@ -71,9 +71,10 @@ func (e *Engine) lateFindings(fanIns map[string]*fanIn, failing map[*flow]diagno
 		slices.Sort(folders)
 		stoppedFor := map[string]string{}
 		for _, folder := range slices.Compact(folders) {
-			if flow, queue := routes().stoppedFlowOf(leg{name, folder}); flow != "" {
+			if flow, queue, direct := routes().stoppedFlowOf(leg{name, folder}); flow != "" {
+				place := either(direct, " from queue ", ", whose requests may be among the messages on queue ") + queue
 				effects = append(effects, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: name, Problem: diagnosis.MissingReplies,
-					Cause:    fmt.Sprintf("it lacks folder %s from queue %s (%d timed out, %d late)", folder, queue, counters.Missing[folder], late[folder]),
+					Cause:    fmt.Sprintf("it lacks folder %s%s (%d timed out, %d late)", folder, place, counters.Missing[folder], late[folder]),
 					CausedBy: diagnosis.StoppedFlow(flow)})
 				stoppedFor[folder] = flow
 			}
@@ -81,7 +82,10 @@ func (e *Engine) lateFindings(fanIns map[string]*fanIn, failing map[*flow]diagno
 		if len(late) > 0 {
 			f := diagnosis.Finding{Kind: "aggregation", Name: name, Problem: diagnosis.AwaitingReplies, CausedBy: soleCause(late, stoppedFor),
 				Cause: fmt.Sprintf("requests without a reply for over %v, by folder: %s", slowAggregation, folderCounts(late))}
-			unread := fan.unreadMessages()
+			unread, shared := fan.unreadMessages()
+			if shared { // the replies may be on a queue whose depth was not counted
+				f.Cause = fmt.Sprintf("requests open for over %v, by folder: %s", slowAggregation, folderCounts(late))
+			}
 			if unread > 0 {
 				f.Cause = fmt.Sprintf("flow %s has %d messages to read, which may include the replies; requests open for over %v, by folder: %s",
 					fan.flow.graph.Name, unread, slowAggregation, folderCounts(late))
@@ -118,14 +122,16 @@ func describeTimeouts(c aggr.Counters, now time.Time) string {
 	return text
 }
 
-// unreadMessages counts the messages on the private input queues of a fan-in.
-func (f *fanIn) unreadMessages() (count int) {
+// unreadMessages counts the messages on the private input queues of a fan-in, and reports whether it also has a shared one.
+func (f *fanIn) unreadMessages() (count int, shared bool) {
 	for _, in := range f.backlog.inputs {
-		if e := f.flow.engine; !e.isShared(in.queue.name) {
+		if e := f.flow.engine; e.isShared(in.queue.name) {
+			shared = true
+		} else {
 			count += e.queueDepth(in.queue.name)
 		}
 	}
-	return count
+	return count, shared
 }
 
 // soleCause returns the stopped flow that explains all the folders, if there is one. stoppedFor has the flows by folder.

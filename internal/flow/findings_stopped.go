@@ -59,19 +59,19 @@ func (e *Engine) newRoutes(stoppedReaders map[string]string) *routes {
 	return r
 }
 
-// stoppedFlowOf returns a stopped flow that the requests of a leg must pass, and its input queue. Beyond the first queue it needs
-// messages as evidence, because a running flow may send only its errors there.
-func (r *routes) stoppedFlowOf(l leg) (flow, queue string) {
+// stoppedFlowOf returns a stopped flow on the way of a leg's requests, and its input queue. direct says that the requests are put
+// to that queue. A later queue counts only if it has messages, and even those may be only the errors of the flow before it.
+func (r *routes) stoppedFlowOf(l leg) (flow, queue string, direct bool) {
 	pending, seen := slices.Sorted(slices.Values(r.requests[l])), map[string]bool{}
-	for i, direct := 0, len(pending); i < len(pending); i++ {
+	for i, first := 0, len(pending); i < len(pending); i++ {
 		queue := r.engine.baseQueue(pending[i])
 		if seen[queue] {
 			continue
 		}
 		seen[queue] = true
 		q := r.engine.localQueue(queue)
-		if r.stopped[queue] != "" && q != nil && q.Use().Inputs == 0 && (i < direct || q.CurrentDepth() > 0) {
-			return r.stopped[queue], queue
+		if r.stopped[queue] != "" && q != nil && q.Use().Inputs == 0 && (i < first || q.CurrentDepth() > 0) {
+			return r.stopped[queue], queue, i < first
 		}
 		for _, f := range r.running[queue] {
 			if !slices.ContainsFunc(f.fanIns, func(fan *fanIn) bool { return fan.name == l.aggregate }) {
@@ -79,7 +79,7 @@ func (r *routes) stoppedFlowOf(l leg) (flow, queue string) {
 			}
 		}
 	}
-	return "", ""
+	return "", "", false
 }
 
 // stoppedFanIns returns, by aggregate name, a flow that defines its AGGREPLY node and does not run.

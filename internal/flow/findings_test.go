@@ -84,7 +84,8 @@ func TestAStoppedFlowIsTheCauseOfItsTimeouts(t *testing.T) {
 		r.mqsc("STOP FLOW(TAXI)\nSTOP FLOW(ERRORS)")
 		r.start()
 		r.pass(11)
-		r.contains(r.findings(), "flow TAXI Flow stopped use START FLOW('TAXI') [{aggregation T Missing replies it lacks folder B from queue HELD")
+		r.contains(r.findings(), "flow TAXI Flow stopped use START FLOW('TAXI') [{aggregation T Missing replies it lacks folder B, "+
+			"whose requests may be among the messages on queue HELD")
 		r.equal("an idle flow is blamed", strings.Contains(r.findings(), "ERRORS"), false)
 	})
 	scenario(t, "that is the fan-in", func(r *rig) {
