@@ -33,7 +33,7 @@ const (
 )
 
 var errLastResortFull = mqi.Wrap(opDeadLetter, LastResortQueue, mqi.MQRC_Q_FULL,
-	errors.New("as the last resort, the queue has no more room for such messages"))
+	errors.New("the queue has no more room for messages of this kind"))
 
 // amount measures messages on a queue.
 type amount struct {

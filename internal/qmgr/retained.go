@@ -74,7 +74,7 @@ func (subs *Subscriptions) runSaves() {
 func (subs *Subscriptions) logUnsaved(err error) {
 	if err != nil {
 		subs.m.opt.Log.Warn().Err(err).
-			Msg("the versions of retained publications cannot be saved; after a restart, a neighbor can bring back a replaced one")
+			Msg("cannot save where and when retained publications were published; after a restart, a neighbor can bring back a replaced one")
 	}
 }
 
