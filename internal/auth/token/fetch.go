@@ -12,11 +12,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
-	"github.com/qmgrd/qmgrd/internal/base/stagger"
 )
 
-// read returns the endpoint's key set. It tries HTTPS_PROXY only if a direct request fails or is slow, because many hosts have that
-// variable for other programs.
+// read returns the endpoint's key set.
 func (s *keySource) read(ctx context.Context) ([]byte, error) {
 	u, _ := url.Parse(s.Endpoint) // Check has passed
 	if u.Scheme == "file" {
@@ -32,37 +30,28 @@ func (s *keySource) read(ctx context.Context) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout)
 	defer cancel()
-	proxy := resolve.Proxy(u.Host)
-	if proxy == nil || s.opt.LoopbackOnly {
-		return s.get(ctx, u, nil)
-	}
-	routes := [...]*url.URL{nil, proxy}
-	var failures [len(routes)]error
-	try := func(ctx context.Context, i int) ([]byte, error) { return s.get(ctx, u, routes[i]) }
-	for r := range stagger.Attempts(ctx, clock.Real(), len(routes), try, func([]byte) {}) {
-		if r.Err == nil {
-			return r.Value, nil
-		}
-		failures[r.Index] = r.Err
-	}
-	return nil, fmt.Errorf("%w; through the proxy %s: %w", failures[0], proxy.Host, failures[1])
+	return s.get(ctx, u)
 }
 
-// get fetches a URL, without following redirects. proxy may be nil.
-func (s *keySource) get(ctx context.Context, u, proxy *url.URL) ([]byte, error) {
+// get fetches a URL, without following redirects.
+func (s *keySource) get(ctx context.Context, u *url.URL) ([]byte, error) {
 	config, err := s.opt.TLS()
 	if err != nil {
 		return nil, err
 	}
+	connect := resolve.DialHTTPS
+	if s.opt.LoopbackOnly {
+		connect = resolve.DialTLS
+	}
 	dial := func(_ context.Context, _, address string) (net.Conn, error) { // the transport's context would outlast the request
-		conn, err := resolve.Dial(ctx, address, fetchTimeout)
+		conn, err := connect(ctx, address, fetchTimeout, config)
 		if err == nil {
 			_ = conn.SetDeadline(clock.Real().Now().Add(fetchTimeout)) // the request reports a closed connection
 		}
 		return conn, err
 	}
 	request := &http.Request{Method: http.MethodGet, URL: u, Header: http.Header{}}
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, DialContext: dial, Proxy: http.ProxyURL(proxy)}
+	transport := &http.Transport{DisableKeepAlives: true, DialTLSContext: dial}
 	response, err := transport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return nil, err

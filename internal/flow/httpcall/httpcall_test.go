@@ -2,15 +2,11 @@ package httpcall
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"reflect"
 	"strings"
 	"testing"
@@ -136,47 +132,6 @@ func TestAConfinedQueueManagerCallsNothingElse(t *testing.T) {
 		_, err := c.Send(t.Context(), &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
 		if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, ErrNoConnection) {
 			t.Errorf("got %v, want %s", err, want)
-		}
-	}
-}
-
-func TestATunnelVerifiesTheServerBehindTheProxy(t *testing.T) {
-	server := httptest.NewTLSServer(http.NotFoundHandler())
-	defer server.Close()
-	address := server.Listener.Addr().String()
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodConnect || r.Host != address || r.Header.Get("Proxy-Authorization") != "Basic YTpi" {
-			w.WriteHeader(http.StatusProxyAuthRequired)
-			return
-		}
-		near, _, _ := http.NewResponseController(w).Hijack()
-		defer near.Close()
-		far, err := net.Dial("tcp", address)
-		if err != nil {
-			return
-		}
-		_, _ = io.WriteString(near, "HTTP/1.1 200 OK\r\n\r\n")
-		go func() {
-			_, _ = io.Copy(far, near)
-			far.Close()
-		}()
-		_, _ = io.Copy(near, far)
-	}))
-	defer proxy.Close()
-	trusted := x509.NewCertPool()
-	trusted.AddCert(server.Certificate())
-	for _, c := range []struct {
-		password string
-		roots    *x509.CertPool
-		want     string
-	}{{"b", trusted, ""}, {"wrong", trusted, "status 407"}, {"b", x509.NewCertPool(), "unknown authority"}} {
-		via := &url.URL{Scheme: "http", Host: proxy.Listener.Addr().String(), User: url.UserPassword("a", c.password)}
-		conn, err := connectTLS(t.Context(), address, via, &tls.Config{RootCAs: c.roots, ServerName: "127.0.0.1"})
-		if err == nil {
-			conn.Close()
-		}
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
 }

@@ -5,10 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/url"
 	"time"
-
-	"golang.org/x/net/http/httpproxy"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
@@ -37,6 +34,11 @@ func DialTLS(ctx context.Context, address string, limit time.Duration, config *t
 	if err != nil {
 		return nil, err
 	}
+	return handshake(ctx, raw, address, limit, config)
+}
+
+// handshake starts TLS with the server at address. After an error it has closed raw.
+func handshake(ctx context.Context, raw net.Conn, address string, limit time.Duration, config *tls.Config) (net.Conn, error) {
 	if config.ServerName == "" {
 		config = config.Clone()
 		config.ServerName, _, _ = net.SplitHostPort(address)
@@ -88,10 +90,4 @@ func dialAny(ctx context.Context, ips []string, port string) (_ net.Conn, err er
 		}
 	}
 	return nil, cmp.Or[error](err, &net.AddrError{Err: "the host has no address"})
-}
-
-// Proxy returns the proxy that HTTPS_PROXY and NO_PROXY choose for host:port, or nil.
-func Proxy(address string) *url.URL {
-	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(&url.URL{Scheme: "https", Host: address}) // only the scheme http can fail
-	return proxy
 }
