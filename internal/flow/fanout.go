@@ -34,9 +34,10 @@ func (f *fanOut) handle(w *worker, a assembly) error {
 	if err != nil {
 		return err
 	}
-	if !w.request.IsZero() && !w.transactional { // so that no reply can arrive before the aggregation is stored
+	wasTransactional, queuedBefore := w.transactional, w.callsQueued
+	defer func() { w.transactional = wasTransactional }()
+	if !w.request.IsZero() { // so that no reply can arrive before the aggregation is stored
 		w.transactional = true
-		defer func() { w.transactional = false }()
 	}
 	a.local = a.local.Clone()
 	marker := message.AddFolder(a.local, controlElement)
@@ -51,6 +52,9 @@ func (f *fanOut) handle(w *worker, a assembly) error {
 	if len(control.Requests) == 0 {
 		w.flow.logf(zerolog.WarnLevel, f.node, "aggregation %s sent no requests, so nothing is stored", f.name)
 		return nil
+	}
+	if w.callsQueued > queuedBefore { // HTTP requests are always under syncpoint, and their aggregation must not outlast their backout
+		w.transactional = true
 	}
 	viaTerminal := w.flow.engine.compat && f.node.wired("CONTROL")
 	err = w.aggregate(f.binding, func(state aggr.Aggregator) {

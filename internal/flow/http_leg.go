@@ -34,6 +34,7 @@ func (c *caller) enqueue(w *worker, a assembly) error {
 		return err
 	}
 	w.sent(true)
+	w.callsQueued++
 	if folder != "" {
 		control.Requests = append(control.Requests, aggr.Request{ReplyID: id, Folder: folder})
 	}

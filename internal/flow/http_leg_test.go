@@ -99,6 +99,13 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 			r.called(0)
 		}
 	})
+	scenario(t, "a fan-out outside syncpoint commits its aggregation with its requests", func(r *rig) {
+		r.webPair(0, "IN MQINPUT QNAME(F.IN) TRANMODE(NO); BOOM THROW; IN > BOOM")
+		r.start()
+		r.pass(60)
+		r.called(0)
+		r.mqsc("DISPLAY AGGRSTATUS(T)", "OPEN(0)")
+	})
 	scenario(t, "429, 503 and a refusal are retried with one key", func(r *rig) {
 		r.webPair(0)
 		r.web.refuses()
@@ -220,12 +227,15 @@ func TestALegRepeatsNoCall(t *testing.T) {
 		r.web.always(200, strings.Repeat("x", 1000))
 		r.start()
 		r.want("O.OUT", "A=502")
+		r.web.always(204, "", "X-Long", strings.Repeat("x", 1000))
+		r.start()
+		r.want("O.OUT", "A=502")
 		r.web.takes(1)
 		r.start()
 		r.mqsc("STOP FLOW(FI); DELETE QLOCAL(F.REPLY)")
 		r.pass(1)
 		r.contains(r.drain("DLQ")[0].body, "F.REPLY", "<Go/>")
-		r.called(2)
+		r.called(3)
 	})
 	scenario(t, "in a deployment under traffic", func(r *rig) {
 		r.web.takes(100)

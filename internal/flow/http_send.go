@@ -318,22 +318,26 @@ func (s *session) respond(request *mqi.MD, response *httpcall.Response, domain s
 	if err != nil {
 		return err
 	}
-	err = s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data)
-	switch reason := mover.Reason(err); {
-	case err == nil || mover.ClassOf(err) != mover.Refused:
-		return err
-	case (reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q || reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR) && len(response.Body) > 0:
+	put := func() error { return s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data) }
+	err = put()
+	if reason := mover.Reason(err); reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q || reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR {
 		tooLong := fmt.Errorf("the response with status %d has %d bytes, too many for queue %s (reason %d)",
 			response.Status, len(m.Data), request.ReplyToQ, reason)
-		return s.respond(request, httpcall.Unanswered(tooLong), domain)
-	default:
-		placed, deadErr := mover.DeadLetter(s.conn, mover.Undelivered{MD: m.MD, Data: m.Data,
-			To: mover.Destination{Queue: request.ReplyToQ}, Reason: reason, Policy: orLastResort})
-		if deadErr = cmp.Or(deadErr, placed.Dropped); deadErr != nil {
-			return errors.Join(err, deadErr)
+		m, err = httpcall.Unanswered(tooLong).Message(request, domain)
+		if err != nil {
+			return err
 		}
-		return nil
+		err = put()
 	}
+	if err == nil || mover.ClassOf(err) != mover.Refused {
+		return err
+	}
+	placed, deadErr := mover.DeadLetter(s.conn, mover.Undelivered{MD: m.MD, Data: m.Data,
+		To: mover.Destination{Queue: request.ReplyToQ}, Reason: mover.Reason(err), Policy: orLastResort})
+	if deadErr = cmp.Or(deadErr, placed.Dropped); deadErr != nil {
+		return errors.Join(err, deadErr)
+	}
+	return nil
 }
 
 // noteFailure logs a failure of the senders that is not a call's, and keeps it for the status.
