@@ -9,14 +9,16 @@ import (
 // lostLeg is an HTTPREQ node whose requests could not be sent after a deployment.
 type lostLeg struct{ flow, node, why string }
 
-// findLostLegs notes the legs that the deployment removes, or that no longer name a place that they named before.
+// findLostLegs notes the legs that the deployment, or a command before it, removes, and those that no longer name a place that they
+// named before.
 func (d *deployment) findLostLegs() {
-	for _, f := range d.states {
-		for _, def := range d.live.parts(f.Name, graph.ClassNode) {
-			if old := graph.NodeOf(def); old.IsLeg() {
-				if why := whyLost(old, d.scratch.definition(graph.ClassNode, def.Name)); why != "" {
-					d.lostLegs = append(d.lostLegs, lostLeg{f.Name, old.Name, why})
-				}
+	for _, def := range d.live.qm.Definitions("*", graph.ClassNode) {
+		if def.Get("NTYPE") != "HTTPREQ" {
+			continue
+		}
+		if old := graph.NodeOf(def); old.IsLeg() {
+			if why := whyLost(old, d.scratch.definition(graph.ClassNode, def.Name)); why != "" {
+				d.lostLegs = append(d.lostLegs, lostLeg{def.Get("FLOW"), old.Name, why})
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -152,6 +153,33 @@ DEFINE FNODE(I) FLOW(F) NTYPE(MQINPUT) QNAME(IN); DEFINE FNODE(O) FLOW(F) NTYPE(
 	n.MQSC("%s", n.Apply(script, apply.DryRun, false).Script())
 	n.Put("IN", "3")
 	n.WaitDepth("OUT", 2)
+}
+
+func TestStoppedFlowKeepsTheNodesThatItsWorkNeeds(t *testing.T) {
+	n := start(t)
+	unavailable := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer unavailable.Close()
+	const queues = "DEFINE QLOCAL(IN); DEFINE QLOCAL(REPLY); DEFINE QLOCAL(OUT)\n"
+	const fanIn = `DEFINE FLOW(FI); DEFINE FNODE(I) FLOW(FI) NTYPE(MQINPUT) QNAME(REPLY); DEFINE FNODE(R) FLOW(FI) NTYPE(AGGREPLY) AGGRNAME(T)
+DEFINE FNODE(O) FLOW(FI) NTYPE(MQOUTPUT) QNAME(OUT); DEFINE FWIRE(FI) FROM(I) TO(R); DEFINE FWIRE(FI) FROM(R) TO(O)
+`
+	fanOut := `DEFINE FLOW(FO); DEFINE FNODE(I) FLOW(FO) NTYPE(MQINPUT) QNAME(IN); DEFINE FNODE(C) FLOW(FO) NTYPE(AGGRCTL) AGGRNAME(T)
+DEFINE FNODE(LEG) FLOW(FO) NTYPE(HTTPREQ) URL('` + unavailable.URL + `') REPLYQ(REPLY) FOLDER(A)
+DEFINE FWIRE(FO) FROM(I) TO(C); DEFINE FWIRE(FO) FROM(C) TO(LEG)
+`
+	script := queues + fanIn + fanOut
+	mustApply(t, n, script+"START FLOW(FI); START FLOW(FO)", false)
+	n.Put("IN", "1")
+	n.WaitFor("DISPLAY FLSTATUS(FO) ALL", "WAITING(1)")
+	n.MQSC("STOP FLOW(FO) MODE(FORCE); STOP FLOW(FI)")
+	const lostLeg, lostFanIn = "node LEG is removed, so its 1 waiting requests", "1 open aggregations of AGGRNAME(T) would have no"
+	mustBeRefused(t, n, strings.ReplaceAll(script, "(LEG)", "(OTHER)"), false, lostLeg)
+	mustBeRefused(t, n, strings.ReplaceAll(script, "(LEG)", "(OTHER)")+"DEFINE ESQL(E) SOURCE('-- text')", false, lostLeg)
+	mustBeRefused(t, n, queues+fanIn, true, "qmgrd flow deploy --force")
+	mustBeRefused(t, n, strings.ReplaceAll(script, "AGGRNAME(T)", "AGGRNAME(U)"), false, lostFanIn)
+	mustApply(t, n, strings.Replace(script, "FOLDER(A)", "FOLDER(A) TIMEOUT(9)", 1)+"DEFINE FLOW(INCOMPLETE)", false)
 }
 
 func TestDeploymentIsCheckedAfterTheStepsBeforeIt(t *testing.T) {

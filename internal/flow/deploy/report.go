@@ -26,6 +26,9 @@ type Request struct {
 	Audit func(mqsc.Executor) mqsc.Executor `json:"-"`
 }
 
+// ChecksOnlyAfter reports whether the request has no scripts, and asks only for the objections to the commands in After.
+func (r Request) ChecksOnlyAfter() bool { return r.OnlyCheck && len(r.Scripts) == 0 }
+
 // Report is the outcome of a deployment. If it has errors, no flow was changed.
 type Report struct {
 	Errors   []string      `json:"errors,omitempty"`
