@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -56,15 +57,16 @@ type record struct {
 	payload                   []byte // MQMD and data of a reply, or the Caller of a control record
 }
 
+// encode returns the stored form. It has no spare room, because the store's cache keeps the slice.
 func (r *record) encode() []byte {
-	b := append(make([]byte, 0, 96+len(r.payload)), recordVersion)
+	b := append(make([]byte, 0, 256), recordVersion)
 	for _, n := range []int64{r.created, r.deadline, r.expect} {
 		b = binary.AppendVarint(b, n)
 	}
 	for _, s := range []string{r.name, r.folder, r.domain} {
 		b = append(binary.AppendUvarint(b, uint64(len(s))), s...)
 	}
-	return append(append(b, r.replyID[:]...), r.payload...)
+	return slices.Concat(b, r.replyID[:], r.payload)
 }
 
 func decodeRecord(b []byte) (r record, err error) {

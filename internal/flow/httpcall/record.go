@@ -44,9 +44,9 @@ func FlowID(node mqi.ID) mqi.ID {
 	return node
 }
 
-// Encode returns the stored form.
+// Encode returns the stored form. It has no spare room, because the store's cache keeps the slice.
 func (r *Record) Encode() []byte {
-	data := append(make([]byte, 0, 256+len(r.URL)+len(r.Body)), recordVersion)
+	data := append(make([]byte, 0, 512), recordVersion)
 	data = binary.AppendUvarint(data, uint64(r.Deadline))
 	data = binary.AppendUvarint(data, uint64(r.Timeout/time.Second))
 	data = appendText(appendText(data, r.Method), r.URL)
@@ -55,7 +55,7 @@ func (r *Record) Encode() []byte {
 			data = appendText(appendText(data, name), value)
 		}
 	}
-	return append(appendText(data, ""), r.Body...)
+	return slices.Concat(appendText(data, ""), r.Body)
 }
 
 func appendText(data []byte, text string) []byte {

@@ -44,7 +44,14 @@ func (h *Head) texts() [headTexts]*string {
 }
 
 func Encode(h *Head) []byte {
-	return Append(make([]byte, 0, FixedSize+IDsSize+96+len(h.Props)), h)
+	size := FixedSize + IDsSize + headTexts + 1 + 4 + len(h.Props) // exact, because the store's cache keeps the slice
+	for _, s := range h.texts() {
+		size += len(*s)
+	}
+	if h.MD.AccountingToken != (mqi.Account{}) {
+		size += len(h.MD.AccountingToken)
+	}
+	return Append(make([]byte, 0, size), h)
 }
 
 func Append(b []byte, h *Head) []byte {
