@@ -318,7 +318,9 @@ func (s *session) respond(request *mqi.MD, response *httpcall.Response, domain s
 	if err != nil {
 		return err
 	}
-	put := func() error { return s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data) }
+	put := func() error {
+		return s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data)
+	}
 	err = put()
 	if reason := mover.Reason(err); reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q || reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR {
 		tooLong := fmt.Errorf("the response with status %d has %d bytes, too many for queue %s (reason %d)",
