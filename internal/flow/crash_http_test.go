@@ -157,15 +157,7 @@ func TestStoredCallsAndTimersBetweenReleases(t *testing.T) {
 	r.Start()
 	upgraded := r.Instances[0]
 	upgraded.Upgrade()
-	testnet.Eventually(t, "the upgraded instance to be active", func() bool {
-		active := r.AwaitInSync()
-		if active != upgraded {
-			active.Stop()
-			r.Active()
-			active.Launch()
-		}
-		return active == upgraded
-	})
+	makeActive(t, r, upgraded)
 	available := make(chan struct{})
 	b := newBackEnd(t, nil, func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
@@ -197,4 +189,23 @@ func TestStoredCallsAndTimersBetweenReleases(t *testing.T) {
 	r.WaitFor("DISPLAY QLOCAL(O.OUT) CURDEPTH", "CURDEPTH(3)")
 	r.WaitFor("DISPLAY FLSTATUS(TICK) ALL", "STATUS(RUNNING)")
 	r.WaitFor("DISPLAY FNODE(A) FLOW(FO) ALL", b.URL)
+}
+
+// makeActive moves the active role to one instance. It leaves that instance with the only running copy of a change, so that no other
+// can win the election.
+func makeActive(t *testing.T, r *testnet.Replicated, next *testnet.Node) {
+	active := r.AwaitInSync()
+	if active == next {
+		return
+	}
+	third := r.Instances[slices.IndexFunc(r.Instances, func(n *testnet.Node) bool { return n != active && n != next })]
+	third.Stop()
+	r.MQSC("ALTER QMGR DESCR('the third instance lacks this')")
+	active.Kill()
+	third.Launch()
+	r.Active()
+	active.Launch()
+	if r.AwaitInSync() != next {
+		t.Fatal("an instance without the last change has become active")
+	}
 }
