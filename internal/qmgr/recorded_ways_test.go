@@ -286,6 +286,9 @@ var recordedWays = []recordedWay{
 		r.backout()
 	}},
 	{name: "stop", onDisk: true, mqsc: "ALTER QLOCAL(Q) NPMCLASS(NORMAL)", before: withMessage(), do: func(r *recordedRig) { r.stop() }},
+	{name: "discard by a flow", do: func(r *recordedRig) {
+		r.m.Discarded(discard.Event{Reason: discard.FlowRequestLate, Count: 1, Object: "FANOUT"})
+	}},
 	{name: "discard by a component", do: func(r *recordedRig) {
 		r.m.Discarded(discard.Event{Reason: discard.FastInTransit, Count: 2, Object: "QM1.QM2"})
 	}},

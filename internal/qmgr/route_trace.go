@@ -9,8 +9,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// A route trace (dspmqrte) looks for obstacles, and tells its caller of them. No application's message is refused or lost when it meets
-// one, so the ledger counts neither its refusals nor its expiry. A running trace still shows them.
+// A route trace (dspmqrte) looks for obstacles, and tells its caller of them. So the ledger counts neither its refusals nor its expiry.
+// A running trace still shows them. The name of its reply queue identifies it, so an application that names a queue in the same way
+// keeps its own refusals and nonpersistent expiries out of the ledger too.
 
 // The reasons for which a connection expects its calls to fail.
 const (

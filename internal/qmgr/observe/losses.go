@@ -3,6 +3,7 @@ package observe
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -25,9 +26,8 @@ func (r *Recorder) Discarded(d discard.Event, witness history.Witness) {
 	}
 }
 
-// flowDiscards are the reasons whose object is a flow.
-var flowDiscards = []discard.Reason{discard.FlowFailed, discard.FlowClientGone, discard.FlowNoOutput, discard.FlowUnwired,
-	discard.FlowResolved}
+// isOfFlow reports whether the object of a discard is a flow. The names of all such reasons begin alike.
+func isOfFlow(reason discard.Reason) bool { return strings.HasPrefix(reason.String(), "flow_") }
 
 func (r *Recorder) enterDiscard(d *discard.Event, witness history.Witness) {
 	n := history.Note{Op: history.Discard, MsgID: d.MsgID, CorrelID: d.CorrelID, Time: r.opt.Clock.Now().UnixMicro(),
@@ -35,7 +35,7 @@ func (r *Recorder) enterDiscard(d *discard.Event, witness history.Witness) {
 	switch { // only a queue's name may be in n.Queue, because that decides who sees the entry
 	case d.Reason == discard.SubscriberUnavailable, d.OfTopic:
 		n.Topic = d.Object
-	case slices.Contains(flowDiscards, d.Reason):
+	case isOfFlow(d.Reason):
 		n.Party = history.NewParty(d.Object, "", "")
 	case d.Reason == discard.FastInTransit, d.Reason == discard.FastUndeliverable,
 		d.Reason == discard.RepositoryMessage && !slices.Contains(r.opt.ControlQueues, d.Object):
