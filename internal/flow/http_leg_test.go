@@ -221,6 +221,13 @@ func TestALegRepeatsNoCall(t *testing.T) {
 		r.equal("responses set aside", r.depth("BO"), 1)
 		r.called(1)
 	})
+	scenario(t, "if the headers of the response exceed MAXPROPL", func(r *rig) {
+		r.webPair(0)
+		r.mqsc("ALTER QMGR MAXPROPL(1000)")
+		r.web.always(200, "x", "X-Long", strings.Repeat("x", 1000))
+		r.start()
+		r.want("O.OUT", "A=502")
+	})
 	scenario(t, "if the response is too long for its queue, or that is gone", func(r *rig) {
 		r.webPair(0)
 		r.mqsc("ALTER QLOCAL(F.REPLY) MAXMSGL(1000)")

@@ -322,7 +322,8 @@ func (s *session) respond(request *mqi.MD, response *httpcall.Response, domain s
 		return s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data)
 	}
 	err = put()
-	if reason := mover.Reason(err); reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q || reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR {
+	switch reason := mover.Reason(err); reason {
+	case mqi.MQRC_MSG_TOO_BIG_FOR_Q, mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR, mqi.MQRC_PROPERTIES_TOO_BIG:
 		tooLong := fmt.Errorf("the response with status %d has %d bytes, too many for queue %s (reason %d)",
 			response.Status, len(m.Data), request.ReplyToQ, reason)
 		m, err = httpcall.Unanswered(tooLong).Message(request, domain)

@@ -102,7 +102,6 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 		show(true, "deadletter=%d for=%s", dead.Reason, dead.DestQName)
 	}
 	properties, body, _ := mqi.SplitProps(&md, body, false) // a malformed header stays in the body
-	response, body := message.CutResponse(&md, body)
 	show(!md.MsgID.IsZero(), "msgid=%X", md.MsgID[:])
 	show(!md.CorrelID.IsZero(), "correlid=%X", md.CorrelID[:])
 
@@ -123,10 +122,16 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 	show(md.Feedback != 0, "feedback=%d", md.Feedback)
 	show(md.Format != mqi.MQFMT_STRING, "format=%q", md.Format)
 	show(md.CodedCharSetID > 0 && md.CodedCharSetID != 1208, "ccsid=%d", md.CodedCharSetID)
-	for _, field := range response {
-		show(field.Name == message.StatusCodeField, "status=%s", field.Value)
+	for _, p := range properties {
+		if p.Name == message.StatusProperty {
+			status, _ := p.Value.Convert(mqi.MQTYPE_STRING)
+			show(true, "status=%s", status.Text)
+		}
 	}
 	for _, p := range properties {
+		if strings.HasPrefix(p.Name, message.ResponsePrefix) {
+			continue
+		}
 		value, _ := p.Value.Convert(mqi.MQTYPE_STRING)
 		if p.Value.Type == mqi.MQTYPE_BYTE_STRING {
 			value.Text = fmt.Sprintf("%X", p.Value.Bytes)

@@ -1,7 +1,6 @@
 package message
 
 import (
-	"html"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,16 +9,23 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// On a queue, the status and the headers of an HTTP response are a folder of the MQRFH2. A tree also shows them as HTTPResponseHeader.
+// On a queue, the status and the headers of an HTTP response are message properties, so that every interface keeps them apart from the body.
+// A tree also shows them as HTTPResponseHeader.
 
 const (
 	// StatusCodeField is the one field of HTTPResponseHeader that is an integer.
 	StatusCodeField = "X-Original-HTTP-Status-Code"
 
+	// ResponsePrefix begins the names of the properties of a response.
+	ResponsePrefix = responseFolder + "."
+	// StatusProperty repeats the status as a number, for selectors and for applications that need no headers.
+	StatusProperty = ResponsePrefix + "Status"
+
+	fieldProperty  = ResponsePrefix + "Field" // followed by the field's position
 	responseHeader = "HTTPResponseHeader"
 	responseFolder = "qmgrd_http"
 	// maxResponseFolder is more than the longest headers of a response can need. A longer folder is not read.
-	maxResponseFolder = 512 << 10
+	maxResponseFolder = 1 << 20
 )
 
 // HTTPField is one header line.
@@ -39,14 +45,20 @@ func NewResponse(fields []HTTPField, domain string, body []byte, o esql.ParseOpt
 	return m, err
 }
 
+// encodeResponseFolder returns the text of the folder, or "" if there are no fields.
 func encodeResponseFolder(fields []HTTPField) string {
-	var text strings.Builder
-	text.WriteString("<" + responseFolder + ">")
-	for _, f := range fields {
-		text.WriteString("<Field>" + html.EscapeString(f.Name+": "+f.Value) + "</Field>")
+	properties := make([]mqi.Property, 0, len(fields)+1)
+	for i, f := range fields {
+		line := strings.ToValidUTF8(f.Name+": "+f.Value, "\uFFFD")
+		properties = append(properties, mqi.Property{Name: fieldProperty + strconv.Itoa(i+1), Value: mqi.PropString(line), PD: mqi.DefaultPD()})
+		if f.Name != StatusCodeField {
+			continue
+		}
+		if code, err := strconv.ParseInt(f.Value, 10, 32); err == nil {
+			properties = append(properties, mqi.Property{Name: StatusProperty, Value: mqi.PropInt(mqi.MQTYPE_INT32, code), PD: mqi.DefaultPD()})
+		}
 	}
-	text.WriteString("</" + responseFolder + ">")
-	return text.String()
+	return strings.Join(mqi.PropFolders(properties), "")
 }
 
 // storedResponse returns the text of the folder, or "".
@@ -62,26 +74,13 @@ func storedResponse(root *esql.Node) string {
 	return strings.TrimRight(string(data), " ")
 }
 
-// CutResponse removes an MQRFH2 that has only the folder of an HTTP response, and makes md describe the body.
-// It returns no fields and the whole data if there is no such header.
-func CutResponse(md *mqi.MD, data []byte) (fields []HTTPField, body []byte) {
-	if md.Format != mqi.MQFMT_RF_HEADER_2 {
-		return nil, data
-	}
-	h, body, err := mqi.ParseRFH2(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID})
-	if err != nil || len(h.Folders) != 1 || !strings.HasPrefix(h.Folders[0], "<"+responseFolder+">") {
-		return nil, data
-	}
-	md.Format, md.Encoding, md.CodedCharSetID = h.Format, h.Encoding, h.CodedCharSetID
-	return decodeResponseFolder(h.Folders[0]), body
-}
-
 func decodeResponseFolder(text string) (fields []HTTPField) {
-	for rest := text; rest != ""; {
-		var line string
-		_, rest, _ = strings.Cut(rest, "<Field>")
-		line, rest, _ = strings.Cut(rest, "</Field>")
-		if name, value, found := strings.Cut(strings.ToValidUTF8(html.UnescapeString(line), "\uFFFD"), ": "); found {
+	if text == "" {
+		return nil
+	}
+	properties, _ := mqi.FolderProps(text) // a malformed folder has none
+	for _, p := range properties {
+		if name, value, found := strings.Cut(p.Value.Text, ": "); found && strings.HasPrefix(p.Name, fieldProperty) {
 			fields = append(fields, HTTPField{name, value})
 		}
 	}
@@ -132,7 +131,9 @@ func KeepResponseHeader(root *esql.Node) *esql.Node {
 	for _, old := range slices.Collect(Children(root.Child("MQRFH2"), responseFolder)) {
 		old.Detach()
 	}
-	appendFolders(root.Child("MQRFH2"), []string{text})
+	if text != "" {
+		appendFolders(root.Child("MQRFH2"), []string{text})
+	}
 	return root
 }
 
