@@ -13,8 +13,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/decode"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -29,12 +31,30 @@ func printDecoded(w io.Writer, m *api.Message, asJSON bool) error {
 		{Name: "UserIdentifier", Value: m.UserIdentifier}, {Name: "Expiry", Value: int64(m.Expiry)}, {Name: "Priority", Value: int64(m.Priority)},
 		{Name: "Persistence", Value: decode.Constant{Name: mqi.Name("MQPER", m.Persistence), Value: m.Persistence}},
 		{Name: "ReplyToQ", Value: m.ReplyToQueue}, {Name: "ReplyToQMgr", Value: m.ReplyToQmgr},
-	}}}, decode.Message(m.Format, m.Coding(), m.Data())...)
+	}}}, decodeData(m)...)
 	if asJSON {
 		return cli.WriteJSON(w, fields, "")
 	}
 	_, err := fmt.Fprintln(w, fields.Text())
 	return err
+}
+
+// decodeData explains the data of a message, which can also be the stored request of an HTTPREQ node.
+func decodeData(m *api.Message) decode.Fields {
+	data := m.Data()
+	request, err := httpcall.DecodeRecord(m.Format, data)
+	if err != nil {
+		return decode.Message(m.Format, m.Coding(), data)
+	}
+	var fields decode.Fields
+	for _, field := range request.Fields() {
+		fields = append(fields, decode.Field{Name: field[0], Value: field[1]})
+	}
+	format := mqi.MQFMT_NONE
+	if utf8.Valid(request.Body) {
+		format = mqi.MQFMT_STRING
+	}
+	return append(decode.Fields{{Name: "HTTPRequest", Value: fields}}, decode.Message(format, mqi.Coding{CCSID: ccsidUTF8}, request.Body)...)
 }
 
 const noFilter = "records are not filtered; use qmgrd browse --decode --json with a JSON tool"

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
@@ -72,7 +73,7 @@ func (f *messageFlags) layout(e *cli.Env) layout {
 		}
 		b := m.Data()
 		if f.converts() {
-			b = convertOnTerminal(e, b, m.Format, m.CodedCharSetID, m.Encoding)
+			b = convertOnTerminal(e, withoutRecord(m.Format, b), m.Format, m.CodedCharSetID, m.Encoding)
 		}
 		if !f.file {
 			b = append(b, '\n')
@@ -83,6 +84,14 @@ func (f *messageFlags) layout(e *cli.Env) layout {
 		_, err := e.EscapeOnTerminal(w, false).Write(b)
 		return err
 	}
+}
+
+// withoutRecord turns the stored request of an HTTPREQ node into text, and returns any other data unchanged.
+func withoutRecord(format string, data []byte) []byte {
+	if request, err := httpcall.DecodeRecord(format, data); err == nil {
+		return request.Text()
+	}
+	return data
 }
 
 func printJSON(w io.Writer, line []byte, m *api.Message) error {

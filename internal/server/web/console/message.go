@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/auth/retrymark"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
@@ -184,6 +185,7 @@ var headerReaders = map[string]func(*decoder) error{
 	mqi.MQFMT_DEAD_LETTER_HEADER: (*decoder).readDLH,
 	mqi.MQFMT_XMIT_Q_HEADER:      (*decoder).readXQH,
 	mqi.MQFMT_RF_HEADER_2:        (*decoder).readRFH2,
+	httpcall.RecordFormat:        (*decoder).readHTTPRequest,
 }
 
 func (d *decoder) add(name string, fields ...Field) {
@@ -239,6 +241,20 @@ func (d *decoder) readRFH2() error {
 	}
 	d.add(propertiesHeader, fields...)
 	d.advance(h.Format, h.Encoding, h.CodedCharSetID, rest)
+	return nil
+}
+
+func (d *decoder) readHTTPRequest() error {
+	request, err := httpcall.DecodeRecord(d.format, d.data)
+	if err != nil {
+		return err
+	}
+	var fields []Field
+	for _, f := range request.Fields() {
+		fields = append(fields, f)
+	}
+	d.add("HTTP request", fields...)
+	d.advance(mqi.MQFMT_NONE, d.coding.Encoding, mqi.MQCCSI_INHERIT, request.Body)
 	return nil
 }
 
