@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
@@ -28,11 +31,27 @@ func readCredentials(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("the file %s does not exist%s", path, similarFile(path))
+	}
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
 	return io.ReadAll(io.LimitReader(file, httpcall.MaxCredentials+1))
+}
+
+// similarFile suggests a file whose name differs only in case or by an extension. MQSC folds an unquoted name, and editors add .txt.
+func similarFile(path string) string {
+	entries, _ := os.ReadDir(filepath.Dir(path)) // without the directory there is nothing to suggest
+	wanted := filepath.Base(path)
+	for _, entry := range entries {
+		name := entry.Name()
+		if name != wanted && (strings.EqualFold(name, wanted) || strings.EqualFold(strings.TrimSuffix(name, filepath.Ext(name)), wanted)) {
+			return "; did you mean CREDS('" + name + "')?"
+		}
+	}
+	return ""
 }
 
 // callTLS implements httpcall.Environment.TLS.

@@ -271,6 +271,10 @@ func TestCallsVerifyTheServerAndPresentOnlyTheirLabel(t *testing.T) {
 			t.Errorf("the request was sent despite %q", c.text)
 		}
 	}
+	plain := strings.Replace(newBackEnd(t, nil, echo).URL, "http:", "https:", 1)
+	s.run(callFlow("F", "URL('"+plain+"') TIMEOUT(4)", true))
+	s.Put("F", "x")
+	s.expect("F", "502", "does not speak TLS")
 }
 
 func TestCredentialsReachOnlyTheirServer(t *testing.T) {

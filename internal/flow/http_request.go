@@ -76,7 +76,7 @@ func (c *caller) callAndWait(w *worker, a assembly) error {
 	request.SetKey(c.keyOf(w, request))
 	var response *httpcall.Response
 	w.idle(func(ctx context.Context) { response, err = c.callOnce(ctx, w, request) })
-	if !request.OnlyReads() && !errors.Is(err, httpcall.ErrNoConnection) {
+	if !request.OnlyReads() && !errors.Is(err, httpcall.ErrNoConnection) && !httpcall.WasNotTried(err) {
 		w.hadEffect = true
 		w.unrepeatable = w.unrepeatable || w.transactional
 	}
@@ -143,7 +143,8 @@ func (c *caller) keyOf(w *worker, r *httpcall.Request) []byte {
 // callException nests the numbers that IBM's integration products use for a call without an answer.
 func callException(cause error) error {
 	inner := bip(either(errors.Is(cause, httpcall.ErrTimeout), 3151, 3150), "%v", cause)
-	middle, outer := bip(3152, "the HTTP request failed"), bip(3162, "the web service did not answer: %v", cause)
+	outcome := either(httpcall.WasNotTried(cause), "was not called", "did not answer")
+	middle, outer := bip(3152, "the HTTP request failed"), bip(3162, "the web service %s: %v", outcome, cause)
 	outer.Cause, middle.Cause = middle, inner
 	return outer
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
+// msgCallFailed puts the failed call of a leg in the error log, where that of a step is too.
+const msgCallFailed = "AMQ6109W"
+
 // callHealth is how the calls of one HTTPREQ node have gone. Its texts have no message data.
 type callHealth struct {
 	calls, failed, calling atomic.Int64
@@ -58,7 +61,7 @@ func (c *caller) noteTry(response *httpcall.Response, err error) {
 	}
 	c.health.fail(err.Error(), c.flow.clock.Now())
 	if c.node.IsLeg() { // a step raises an exception, or has an ERROR path
-		c.flow.logf(zerolog.WarnLevel, c.node, "a call failed: %v", err)
+		c.flow.logAs(msgCallFailed, zerolog.WarnLevel, c.node, "a call failed: %v", err)
 	}
 }
 

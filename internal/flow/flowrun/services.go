@@ -134,6 +134,9 @@ func (t *transport) answer(request *http.Request, header http.Header, body []byt
 		t.serve(w, inner)
 		return w, context.Cause(ctx)
 	}
+	if i < 0 {
+		t.noteUnmatched(request.URL)
+	}
 	due := make(chan struct{})
 	switch {
 	case i < 0 || t.Services[i].Silent:
@@ -152,6 +155,16 @@ func (t *transport) answer(request *http.Request, header http.Header, body []byt
 	case <-ctx.Done():
 	}
 	return w, context.Cause(ctx)
+}
+
+// noteUnmatched says once for each node that no option plays the service which it calls. A misspelled URL would look like a timeout.
+func (t *transport) noteUnmatched(u *url.URL) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	start := "No --reply, --silent or --refuse matches the call of " + t.name + " to "
+	if !slices.ContainsFunc(t.Notes, func(note string) bool { return strings.HasPrefix(note, start) }) {
+		t.Notes = append(t.Notes, start+u.Scheme+"://"+u.Host+u.EscapedPath()+", so it gets no answer.")
+	}
 }
 
 // nextService returns the index of the service whose turn it is, or -1.

@@ -81,3 +81,24 @@ func TestServiceThatNoNodeCouldCallIsRefused(t *testing.T) {
 		t.Error(r.Err)
 	}
 }
+
+func TestACallThatNoServiceMatchesIsNoted(t *testing.T) {
+	for address, want := range map[string]int{"https://a.example/room": 1, "https://a.example/rooms": 0} {
+		r := run(t, callFlow("TIMEOUT(5)"), `{"id":1}`, serving(service(address, 500, "", 0)))
+		if got := strings.Count(strings.Join(r.Notes, ""), "matches the call of F CALL to https://a.example/rooms/1,"); got != want {
+			t.Errorf("with %s the notes are %q", address, r.Notes)
+		}
+	}
+}
+
+func TestPathIntoAFailedResponseAdvisesToTestTheStatus(t *testing.T) {
+	script := moduleFlow("JSON", "SET OutputRoot.JSON.Data.price = InputRoot.JSON.Data.price;") + `
+DEFINE FNODE(CALL) FLOW(F) NTYPE(HTTPREQ) URL('https://a.example/rooms') DOMAIN(JSON)
+DELETE FWIRE(F) FROM(IN) TO(M)
+DEFINE FWIRE(F) FROM(IN) TO(CALL)
+DEFINE FWIRE(F) FROM(CALL) TO(M)
+DEFINE FWIRE(F) FROM(CALL) FTERM(ERROR) TO(M)
+`
+	r := run(t, script, `{"id":1}`, serving(service("https://a.example", 500, `{"price":1}`, 0)))
+	wantInOrder(t, r, "status=500", "the body has the domain BLOB; test the status first")
+}

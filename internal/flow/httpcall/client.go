@@ -57,6 +57,17 @@ var (
 	ErrNoConnection = errors.New("no connection") // the request has not been sent, and a later try may succeed
 )
 
+// unsentError is a reason why a call was not even tried.
+type unsentError struct{ error }
+
+func (e unsentError) Unwrap() error { return e.error }
+
+// WasNotTried reports whether an error of Send has its cause in this queue manager, so that no server was contacted.
+func WasNotTried(err error) bool {
+	_, unsent := errors.AsType[unsentError](err)
+	return unsent
+}
+
 // NewClient returns a client with its own connections. It opens none yet.
 func NewClient(node Node, env Environment, clk clock.Clock) *Client {
 	c := &Client{node: node, env: env, clock: clk}
@@ -92,21 +103,27 @@ func (c *Client) Limit(ctx context.Context, r *Request) (_ context.Context, end 
 // Reserve is asked before the buffer of a response grows by n bytes. It may wait for them.
 type Reserve func(ctx context.Context, n int) error
 
-// Send makes one try, and follows no redirect. It checks the place again, because the definition may have changed since the request
-// was built.
-func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) (*Response, error) {
+// prepare returns the URL and the credentials of a call that may be made. It checks the place again, because the definition may have
+// changed since the request was built.
+func (c *Client) prepare(r *Request) (*url.URL, http.Header, error) {
 	u, err := c.node.Places.Check(r.URL)
 	switch {
 	case err != nil:
-		return nil, errors.New("the request is not sent, because the node's URL and ALLOW no longer name its place")
+		return nil, nil, errors.New("the request is not sent, because the node's URL and ALLOW no longer name its place")
 	case c.env.Forbidden != nil:
-		return nil, c.env.Forbidden
+		return nil, nil, c.env.Forbidden
 	case c.env.LoopbackOnly && !place.IsLoopback(u.Hostname()):
-		return nil, fmt.Errorf("%s is not called, because this queue manager is temporary or QMGRD_LOOPBACK_ONLY is set", u.Hostname())
+		return nil, nil, fmt.Errorf("%s is not called, because this queue manager is temporary or QMGRD_LOOPBACK_ONLY is set", u.Hostname())
 	}
 	credentials, err := c.credentialsFor(u)
+	return u, credentials, err
+}
+
+// Send makes one try, and follows no redirect.
+func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) (*Response, error) {
+	u, credentials, err := c.prepare(r)
 	if err != nil {
-		return nil, err
+		return nil, unsentError{err}
 	}
 	response, err := c.exchange(ctx, newHTTPRequest(u, r, credentials), reserve)
 	if err != nil {
@@ -149,6 +166,10 @@ func (c *Client) exchange(ctx context.Context, request *http.Request, reserve Re
 	answer, err := c.transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, watch)))
 	if _, lasting := errors.AsType[lastingError](err); lasting {
 		return nil, err
+	}
+	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain && !connected.Load() {
+		return nil, fmt.Errorf("%w: the server does not speak TLS on this port; check the port, or whether the URL should begin with http://",
+			ErrNoConnection)
 	}
 	if err != nil && !connected.Load() {
 		return nil, fmt.Errorf("%w: %w", ErrNoConnection, err)

@@ -98,7 +98,11 @@ func (m *machine) reportMiss(p path, i int, parent *Node, w matcher) {
 		parts[i+1] = spelling
 		m.report(p, true, text+"; did you mean "+strings.Join(parts, ".")+"?")
 	} else if domain := m.otherDomain(parent, w); domain != "" {
-		m.report(p, true, text+", because the body has the domain "+domain+"; check the DOMAIN of the node that has read it")
+		advice := "check the DOMAIN of the node that has read it"
+		if domain == "BLOB" && parent.Child("HTTPResponseHeader") != nil {
+			advice = "test the status first, since a response has the node's DOMAIN only if it is 2xx and not empty"
+		}
+		m.report(p, true, text+", because the body has the domain "+domain+"; "+advice)
 	} else {
 		m.report(p, false, text)
 	}

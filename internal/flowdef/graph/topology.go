@@ -92,8 +92,16 @@ func (t *topology) checkCycles(found *Findings) {
 	}
 }
 
+// recordsRequest reports whether a node adds a request to an aggregation.
+func (n Node) recordsRequest() bool {
+	return n.Type == "AGGRREQ" || n.Type == "HTTPREQ" && n.Get("FOLDER") != ""
+}
+
 func (t *topology) checkAggregation(found *Findings) {
 	for _, n := range t.Nodes {
+		if n.recordsRequest() && len(t.upstream(n.Name, "IN", "AGGRCTL", nil))+len(t.upstream(n.Name, "IN", "LABEL", nil)) == 0 {
+			found.Warnf("AGGRREQ", n.Name, "no wires lead here from an AGGRCTL node, so FOLDER has no aggregation and every message will fail")
+		}
 		switch n.Type {
 		case "AGGRREQ":
 			if len(t.upstream(n.Name, "IN", "AGGRCTL", Node.sendsRequest)) > 0 {

@@ -156,7 +156,8 @@ func (r *Rules) Expand(value func(name string) string) (*url.URL, error) {
 		case strings.Count(text.String(), "/") < 3 || strings.Contains(text.String(), "?"):
 			return nil, fmt.Errorf("the parameter {%s} is not in the URL's path; use ALLOW for other hosts, and QueryString for a query", name)
 		case value(name) == "":
-			return nil, fmt.Errorf("LocalEnvironment.Destination.HTTP.Parameters.%s is missing or empty", name)
+			return nil, fmt.Errorf("LocalEnvironment.Destination.HTTP.Parameters.%s is missing or empty; "+
+				"a COMPUTE node that sets it needs a CMPMODE that includes the LocalEnvironment, such as LEMSG", name)
 		}
 		text.WriteString(Escape(value(name)))
 		rest = after
