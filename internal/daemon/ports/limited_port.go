@@ -128,6 +128,12 @@ type limitedConn struct {
 func (c *limitedConn) NetConn() net.Conn { return c.Conn }
 func (c *limitedConn) LoggedIn()         { c.early.Connected(c.at) }
 
+// UnixSocket lets the client protocol use the socket directly. It returns nil for a TCP connection.
+func (c *limitedConn) UnixSocket() *net.UnixConn {
+	socket, _ := c.Conn.(*net.UnixConn)
+	return socket
+}
+
 // CloseWrite lets net/http deliver a refusal to a peer that is still sending.
 func (c *limitedConn) CloseWrite() error {
 	if socket, ok := c.Conn.(interface{ CloseWrite() error }); ok {

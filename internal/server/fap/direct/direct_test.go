@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -159,6 +160,37 @@ func TestWhoIsServed(t *testing.T) {
 	}
 	if New(around{pipe, nc.(*net.TCPConn)}) == nil {
 		t.Error("a connection that names its socket is not served")
+	}
+}
+
+func TestUnixSocketIsServed(t *testing.T) {
+	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	peer, err := net.Dial("unix", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	nc, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	c := New(nc)
+	if c == nil {
+		t.Fatal("a Unix socket is not served")
+	}
+	if n, err := c.TryWrite([]byte("ping")); n != 4 || err != nil {
+		t.Fatalf("%d bytes were written: %v", n, err)
+	}
+	if _, err := io.CopyN(peer, peer, 4); err != nil {
+		t.Fatal(err)
+	}
+	peer.Close()
+	if echo, err := io.ReadAll(c); string(echo) != "ping" || err != nil {
+		t.Errorf("read %q: %v", echo, err)
 	}
 }
 
