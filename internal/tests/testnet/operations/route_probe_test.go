@@ -13,7 +13,7 @@ import (
 // A route trace reports what it meets to its caller. It adds nothing to the refusals and losses of qmgrd top, on any queue manager.
 func TestRouteTraceIsNoProblemInTop(t *testing.T) {
 	stop := func(n *testnet.Node, channel string) {
-		n.MQSC("%s", "STOP CHANNEL(" + channel + ")")
+		n.MQSC("STOP CHANNEL(%s)", channel)
 		n.WaitFor("DISPLAY CHSTATUS("+channel+")", "STOPPED")
 	}
 	for name, c := range map[string]struct {
