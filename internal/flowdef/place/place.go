@@ -39,7 +39,7 @@ func Parse(text string) (*url.URL, error) {
 	case strings.ContainsFunc(u.Path, unicode.IsControl):
 		return nil, errors.New("the URL's path has an encoded control character")
 	case hasDotSegment(u.Path):
-		return nil, errors.New("the URL's path has the segment . or ..")
+		return nil, errors.New(`the path of the URL has the segment "." or ".."`)
 	}
 	if port, err := strconv.Atoi(portOf(u)); err != nil || port < 1 || port > 65535 {
 		return nil, errors.New("the URL's port is not from 1 to 65535")
