@@ -23,7 +23,9 @@ func queueRandomWork(r *rig, random *rand.Rand) {
 			node = fmt.Sprintf("COMPUTE MODULE(M%d)", i)
 			r.module("COMPUTE", fmt.Sprint("M", i), fmt.Sprintf(
 				"DECLARE n INTEGER InputRoot.XMLNSC.n; SET OutputRoot = InputRoot; IF MOD(n, %d) = 0 THEN %s END IF;", 2+random.IntN(9),
-				pick(random, "THROW USER EXCEPTION;", "RETURN FALSE;", "PROPAGATE DELETE NONE;", "SET OutputRoot.MQMD.Priority = 7;",
+				pick(random, "THROW USER EXCEPTION;", "RETURN FALSE;", "PROPAGATE DELETE NONE;",
+					// Priority 9 marks a message that has returned to F.IN. Without the mark, it would return for ever.
+					"IF InputRoot.MQMD.Priority < 9 THEN SET OutputRoot.MQMD.Priority = 7; END IF;",
 					"SET OutputRoot.Properties.Persistence = FALSE;", "SET OutputRoot.MQRFH2.usr.n = n;", "SET Environment.s = SLEEP(4);",
 					"PROPAGATE TO TERMINAL 'out1' DELETE NONE;", "IF InputRoot.MQMD.Priority < 9 THEN SET OutputRoot.MQMD.Priority = 9; "+
 						"PROPAGATE TO TERMINAL 'out2'; RETURN FALSE; END IF;")))
