@@ -125,6 +125,16 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 		r.equal("keys", calls[3].key(), regexp.MustCompile(`^[0-9a-f]{48}$`).FindString(calls[0].key()))
 		r.equal("findings", r.findings(), "")
 	})
+	scenario(t, "a refusal stays the cause if TIMEOUT cuts the next connection short", func(r *rig) {
+		r.webPair(0, webNode("A", "TIMEOUT(20)"))
+		r.web.refuses()
+		r.start()
+		r.web.takes(100)
+		r.pass(21)
+		r.want("O.OUT", "A=502")
+		r.called(2)
+		r.webFinished()
+	})
 	scenario(t, "retries end within TIMEOUT and before the deadline", func(r *rig) {
 		r.web.refuses()
 		for _, c := range []struct{ aggregation, call int }{{0, 20}, {20, 600}} {

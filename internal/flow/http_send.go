@@ -249,20 +249,28 @@ func (s *senders) callWithRetries(turn *httpcall.Turn, record *httpcall.Record) 
 	if deadline := time.UnixMilli(record.Deadline); record.Deadline != 0 && deadline.Before(end) {
 		end = deadline
 	}
+	var notConnected *httpcall.Response // the result of the previous try, if that made no connection
 	for tries, restore := 1, turn.Mark(); ; tries++ {
 		response, err := s.client.Send(ctx, &record.Request, turn.Reserve)
 		if err != nil && s.abort.Err() != nil {
 			return nil
 		}
+		if notConnected != nil && errors.Is(err, httpcall.ErrTimeoutWhileConnecting) {
+			return notConnected // the last try may have had little time, and says nothing about the cause
+		}
 		s.noteTry(response, err)
+		notConnected = nil
 		if err != nil {
 			restore()
 			response = httpcall.Unanswered(err)
 		}
+		if errors.Is(err, httpcall.ErrNoConnection) {
+			notConnected = response
+		}
 		now := s.flow.clock.Now()
 		left := end.Sub(now)
 		pause := max(min(retryDelay(tries), left/2), response.RetryAfter(now))
-		if !response.AsksForRetry() && !errors.Is(err, httpcall.ErrNoConnection) || pause < minRetryPause || pause > left-minRetryPause {
+		if !response.AsksForRetry() && notConnected == nil || pause < minRetryPause || pause > left-minRetryPause {
 			return response
 		}
 		restore()

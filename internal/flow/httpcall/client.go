@@ -55,6 +55,9 @@ type Client struct {
 var (
 	ErrTimeout      = errors.New("no complete response within TIMEOUT")
 	ErrNoConnection = errors.New("no connection") // the request has not been sent, and a later try may succeed
+
+	// ErrTimeoutWhileConnecting is an ErrTimeout that came before the request was sent.
+	ErrTimeoutWhileConnecting = fmt.Errorf("%w", ErrTimeout)
 )
 
 // unsentError is a reason why a call was not even tried.
@@ -127,8 +130,11 @@ func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) (*Respon
 	}
 	response, err := c.exchange(ctx, newHTTPRequest(u, r, credentials), reserve)
 	if err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
+		switch cause := context.Cause(ctx); {
+		case cause == ErrTimeout && errors.Is(err, ErrNoConnection):
+			err = ErrTimeoutWhileConnecting
+		case cause != nil:
+			err = cause
 		}
 		return nil, fmt.Errorf("%s: %w", place.Address(u), err)
 	}
