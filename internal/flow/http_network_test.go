@@ -201,11 +201,18 @@ func TestEndlessResponsesStayWithinTheMemoryBudget(t *testing.T) {
 		<-r.Context().Done()
 	})
 	good := newBackEnd(t, nil, echo)
-	s.run(callFlow("BAD", "URL('"+bad.URL+"') TIMEOUT(86400) MAXCALLS(128)", true) + callFlow("GOOD", "URL('"+good.URL+"')", true))
-	s.Put("BAD", strings.Split(strings.Repeat("x", calls), "")...)
+	hanging := "URL('" + bad.URL + "') TIMEOUT(86400) MAXCALLS(128)"
+	s.run(callFlow("BAD", hanging, true) + callFlow("WORSE", hanging, true) + callFlow("GOOD", "URL('"+good.URL+"')", true))
+	for _, name := range []string{"BAD", "WORSE"} {
+		s.Put(name, strings.Split(strings.Repeat("x", calls/2), "")...)
+	}
 	testnet.Eventually(t, "all calls to hang", func() bool { return bad.count("/") == calls })
 	for range 20 {
 		s.Put("GOOD", strings.Repeat("x", 200_000))
+		s.expect("GOOD", "200", "")
+	}
+	for range 3 { // these exceed the node's share of the memory, as the calls that hang do
+		s.Put("GOOD", strings.Repeat("x", 3<<20))
 		s.expect("GOOD", "200", "")
 	}
 	t.Logf("peak: %d of %d MiB", s.PeakUnderLimit(), limit)

@@ -40,13 +40,14 @@ func newCaller(f *flow, n *node) *caller {
 func (c *caller) connect(found *graph.Findings) {
 	e, n := c.flow.engine, c.node
 	places, _ := n.Places() // the flow would not start without them
+	maxLength := min(n.Int("MAXMSGL"), e.budget.calls.LongestBody())
 	c.client = httpcall.NewClient(httpcall.Node{
 		Flow: c.flow.graph.Name, Name: n.Name, Places: places, Method: n.Get("METHOD"),
 		CertLabel: n.Get("CERTLABL"), Credentials: n.Get("CREDS"),
 		Timeout:  time.Duration(n.Int("TIMEOUT")) * time.Second,
-		MaxCalls: n.Int("MAXCALLS"), MaxLength: min(n.Int("MAXMSGL"), e.budget.longestCall),
+		MaxCalls: n.Int("MAXCALLS"), MaxLength: maxLength,
 	}, e.opt.HTTP, c.flow.clock)
-	c.share = e.budget.calls.NewShare(n.Int("MAXCALLS"), c.flow.clock)
+	c.share = e.budget.calls.NewShare(n.Int("MAXCALLS"), maxLength, c.flow.clock)
 	if err := c.client.CheckCredentials(); err != nil {
 		found.Warnf("CREDS", n.Name, "its calls will fail: %v", err)
 	}

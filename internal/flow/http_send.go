@@ -144,6 +144,13 @@ func (s *senders) dispatch() {
 		g.WaitMillis = mqi.MQWI_UNLIMITED
 		g.admit = func(size int) error {
 			turn.Free() // an earlier message may have gone before it could be read
+			if size == 0 {
+				return nil
+			}
+			// A running call may wait for this turn's memory, so this turn must not wait for that call once it has the memory.
+			if err := turn.Start(running); err != nil {
+				return err
+			}
 			return turn.Reserve(running, size)
 		}
 		found, err := unit.get(running, requestsToSend, g)

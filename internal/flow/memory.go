@@ -2,7 +2,6 @@ package flow
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
@@ -26,13 +25,12 @@ type budget struct {
 	large                *waits.Lock
 	largeSize            int64
 	calls                *httpcall.Limits // of HTTPREQ nodes
-	longestCall          int              // the longest body of a call, whatever MAXMSGL says
 }
 
 func newBudget(limit int64) *budget {
 	return &budget{common: membudget.Quota{Size: limit / 8}, shared: membudget.Quota{Size: limit / 8},
 		http: membudget.Quota{Size: limit / 16}, large: waits.NewLock(), largeSize: limit / 8 * 3,
-		calls: httpcall.NewLimits(limit / 16), longestCall: int(min(limit/8, math.MaxInt32))}
+		calls: httpcall.NewLimits(limit)}
 }
 
 // sharedResizer accounts for the SHARED variables of one flow.

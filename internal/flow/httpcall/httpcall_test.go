@@ -86,8 +86,9 @@ func FuzzParseCredentials(f *testing.F) {
 
 func TestOneNodeCannotTakeAllCallsOrAllMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const quota, body = 8 << 20, 1 << 19
-		limits := NewLimits(quota)
+		const budget, body = 128 << 20, 1 << 19
+		limits := NewLimits(budget)
+		share := func(calls int) *Share { return limits.NewShare(calls, limits.LongestBody(), clock.Real()) }
 		// fill starts calls until one would wait, and returns how many have begun.
 		fill := func(s *Share, bytes int) (turns []*Turn) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -105,10 +106,11 @@ func TestOneNodeCannotTakeAllCallsOrAllMemory(t *testing.T) {
 			}
 		}
 		for range 2 { // the second round shows that End has freed everything
-			large, other := fill(limits.NewShare(256, clock.Real()), body), fill(limits.NewShare(256, clock.Real()), body)
-			many, late := fill(limits.NewShare(256, clock.Real()), 100), fill(limits.NewShare(16, clock.Real()), 100)
-			// Half of the quota each, and one call beyond it. Then the first call of each node, and 256 more in all.
-			if got := []int{len(large), len(other), len(many), len(late)}; !reflect.DeepEqual(got, []int{5, 4, 250, 1}) {
+			large, other, third := fill(share(256), body), fill(share(256), body), fill(share(256), body)
+			many, late := fill(share(256), 100), fill(share(16), 100)
+			// Half of the quota each, and one call beyond it, until the budget is spent. Then the first call of each node, and 256 more in all.
+			got := []int{len(large), len(other), len(third), len(many), len(late)}
+			if !reflect.DeepEqual(got, []int{5, 5, 0, 249, 1}) {
 				t.Fatalf("calls by node: %v", got)
 			}
 			for _, turns := range [][]*Turn{large, other, many, late} {
