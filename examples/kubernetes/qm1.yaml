@@ -49,7 +49,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: qmgr
-          image: "qmgrd:0.10.0"
+          image: "qmgrd:0.11.0"
           imagePullPolicy: IfNotPresent
           args: [start, --mqsc, /etc/qmgrd]
           env:

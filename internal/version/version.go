@@ -2,4 +2,4 @@
 package version
 
 // Version is the release number. The Makefile reads it from this line for the packages, and `make VERSION=…` overrides it.
-var Version = "0.10.0"
+var Version = "0.11.0"
