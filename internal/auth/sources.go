@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -114,8 +113,3 @@ func (u *Users) Account(user, owner string, system Account) Account {
 
 // Version changes when the user's password or groups do.
 func (u User) Version() string { return u.hash + ":" + strings.Join(u.Groups, ",") }
-
-// IsLoopback reports, without a DNS lookup, whether a host is this machine.
-func IsLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
-}

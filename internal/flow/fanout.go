@@ -95,7 +95,8 @@ func (w *worker) fanOutOf(a assembly) (*aggr.Control, error) {
 	id, err := message.ID(a.local, controlElement, "AggregateId")
 	i := slices.IndexFunc(w.fanOuts, func(c *aggr.Control) bool { return c.ID == id })
 	if err != nil || i < 0 {
-		return nil, bip(4405, "LocalEnvironment.%s is missing or damaged; a COMPUTE node whose CMPMODE includes the LocalEnvironment must copy it",
+		return nil, bip(4405,
+			"LocalEnvironment.%s is missing or damaged; a COMPUTE node whose CMPMODE includes the LocalEnvironment must copy it",
 			controlElement)
 	}
 	return w.fanOuts[i], nil
@@ -112,7 +113,8 @@ func (n *node) recordRequest(w *worker, a assembly) error {
 		requests = append(requests, call)
 	}
 	if len(requests) == 0 {
-		return bip(4428, "no request was sent for folder %s; wire this node after an MQOUTPUT node, or an HTTPREQ node with REPLYQ and no FOLDER",
+		return bip(4428,
+			"no request was sent for folder %s; wire this node after an MQOUTPUT node, or an HTTPREQ node with REPLYQ and no FOLDER",
 			n.Get("FOLDER"))
 	}
 	for _, data := range requests {

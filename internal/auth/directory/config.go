@@ -11,6 +11,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/lazy"
 )
 
@@ -85,7 +86,7 @@ func (c *Config) parseServers(conname string) error {
 // SendsPlaintext reports whether passwords travel to another machine without TLS.
 func (c *Config) SendsPlaintext() bool {
 	for _, address := range c.servers {
-		if host, _, _ := net.SplitHostPort(address); c.security == "NO" && !auth.IsLoopback(host) {
+		if host, _, _ := net.SplitHostPort(address); c.security == "NO" && !hostport.IsLoopback(host) {
 			return true
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
 )
@@ -102,7 +103,7 @@ func (d *Directory) tryServer(ctx context.Context, server string, use func(*sess
 // dial returns a connection that breaks when ctx ends.
 func (d *Directory) dial(ctx context.Context, server string) (*ldap.Conn, error) {
 	host, _, _ := net.SplitHostPort(server)
-	if d.opt.LoopbackOnly && !auth.IsLoopback(host) {
+	if d.opt.LoopbackOnly && !hostport.IsLoopback(host) {
 		return nil, errors.New("not called because QMGRD_LOOPBACK_ONLY is set")
 	}
 	secure := d.cfg.security != "NO"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
 )
 
@@ -25,7 +26,7 @@ func (s *keySource) read(ctx context.Context) ([]byte, error) {
 		defer f.Close()
 		return io.ReadAll(io.LimitReader(f, maxKeySet+1))
 	}
-	if s.opt.LoopbackOnly && !auth.IsLoopback(u.Hostname()) {
+	if s.opt.LoopbackOnly && !hostport.IsLoopback(u.Hostname()) {
 		return nil, fmt.Errorf("%s is not called because QMGRD_LOOPBACK_ONLY is set", u.Hostname())
 	}
 	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout)

@@ -30,3 +30,8 @@ func Normalize(list string) string {
 	}
 	return strings.Join(items, ",")
 }
+
+// IsLoopback reports, without a DNS lookup, whether a host is this machine.
+func IsLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}

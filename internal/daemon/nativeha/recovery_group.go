@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/ha/recovery/history"
@@ -167,7 +167,7 @@ func (g *groupSettings) check() error {
 
 func isLocalAddress(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
-	return auth.IsLoopback(host)
+	return hostport.IsLoopback(host)
 }
 
 // endpoints returns the names and addresses of the link. Without a host, the port is on loopback if the other group is.

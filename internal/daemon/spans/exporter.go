@@ -20,8 +20,8 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -66,7 +66,7 @@ func New(o Options) (*Exporter, error) {
 		return nil, err
 	case o.Forbidden != nil:
 		return nil, o.Forbidden
-	case o.LoopbackOnly && !auth.IsLoopback(s.endpoint.Hostname()):
+	case o.LoopbackOnly && !hostport.IsLoopback(s.endpoint.Hostname()):
 		return nil, fmt.Errorf("%s is not called because QMGRD_LOOPBACK_ONLY is set", s.collector())
 	}
 	silenceSDK()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
@@ -128,7 +129,7 @@ func (t *transport) end(call string, w *response, err error) {
 func (t *transport) answer(request *http.Request, header http.Header, body []byte) (*response, error) {
 	ctx, w := request.Context(), &response{header: http.Header{}, status: http.StatusOK}
 	i := t.nextService(request.URL)
-	if i < 0 && place.IsLoopback(request.URL.Hostname()) && strings.HasPrefix(request.URL.Path, "/flows/") {
+	if i < 0 && hostport.IsLoopback(request.URL.Hostname()) && strings.HasPrefix(request.URL.Path, "/flows/") {
 		inner := request.Clone(ctx)
 		inner.Header, inner.Body = header, io.NopCloser(bytes.NewReader(body))
 		t.serve(w, inner)

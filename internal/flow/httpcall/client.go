@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
@@ -115,7 +116,7 @@ func (c *Client) prepare(r *Request) (*url.URL, http.Header, error) {
 		return nil, nil, errors.New("the request is not sent, because the node's URL and ALLOW no longer name its place")
 	case c.env.Forbidden != nil:
 		return nil, nil, c.env.Forbidden
-	case c.env.LoopbackOnly && !place.IsLoopback(u.Hostname()):
+	case c.env.LoopbackOnly && !hostport.IsLoopback(u.Hostname()):
 		return nil, nil, fmt.Errorf("%s is not called, because this queue manager is temporary or QMGRD_LOOPBACK_ONLY is set", u.Hostname())
 	}
 	credentials, err := c.credentialsFor(u)

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
-	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 )
 
 // MaxCredentials is the size of the largest file that CREDS can name.
@@ -26,7 +26,7 @@ func (c *Client) CheckCredentials() error {
 
 // credentialsFor reads the headers of CREDS. Only the server of the node's own URL gets them, and never in the clear over a network.
 func (c *Client) credentialsFor(u *url.URL) (http.Header, error) {
-	safe := u.Scheme == "https" || place.IsLoopback(u.Hostname())
+	safe := u.Scheme == "https" || hostport.IsLoopback(u.Hostname())
 	if c.node.Credentials == "" || c.env.Transport != nil || !c.node.Places.IsHome(u) || !safe {
 		return nil, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
@@ -56,7 +57,7 @@ func (n Node) checkCall(found *Findings) {
 	if err != nil { // Check has reported it
 		return
 	}
-	if home := rules.Home(); n.Get("CREDS") != "" && home.Scheme != "https" && !place.IsLoopback(home.Hostname()) {
+	if home := rules.Home(); n.Get("CREDS") != "" && home.Scheme != "https" && !hostport.IsLoopback(home.Hostname()) {
 		found.Errorf(n.Name, "CREDS needs a URL with https, or on loopback")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -85,12 +84,6 @@ func portOf(u *url.URL) string {
 
 // Address returns the host and port of a URL.
 func Address(u *url.URL) string { return net.JoinHostPort(strings.ToLower(u.Hostname()), portOf(u)) }
-
-// IsLoopback reports whether a host is localhost or a loopback address.
-func IsLoopback(host string) bool {
-	address, _ := netip.ParseAddr(host)
-	return address.IsLoopback() || strings.EqualFold(host, "localhost")
-}
 
 // Shown returns a URL without its query, for logs and errors.
 func Shown(u *url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }

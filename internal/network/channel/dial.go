@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/stagger"
 )
@@ -93,7 +93,7 @@ func (e *Engine) dial(ctx context.Context, d *definition, remote address) (net.C
 	if e.opt.Isolated != nil {
 		return nil, unreachable.because("%v", e.opt.Isolated)
 	}
-	if e.opt.LoopbackOnly && !auth.IsLoopback(remote.host) {
+	if e.opt.LoopbackOnly && !hostport.IsLoopback(remote.host) {
 		return nil, unreachable.because("%s is not called because QMGRD_LOOPBACK_ONLY is set", remote.host)
 	}
 	locals, err := parseAddresses(d.text("LOCLADDR"))

@@ -26,6 +26,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/piecewise"
@@ -349,12 +350,12 @@ func fromHere(r *http.Request) bool {
 }
 
 // loopbackHost reports whether a Host header is localhost or a literal address of loopback, with or without a port.
-func loopbackHost(hostport string) bool {
-	host, _, err := net.SplitHostPort(hostport)
+func loopbackHost(header string) bool {
+	host, _, err := net.SplitHostPort(header)
 	if err != nil {
-		host = strings.TrimSuffix(strings.TrimPrefix(hostport, "["), "]")
+		host = strings.TrimSuffix(strings.TrimPrefix(header, "["), "]")
 	}
-	return auth.IsLoopback(host)
+	return hostport.IsLoopback(host)
 }
 
 // stopModes are the words of POST /qmgrd/stop.
