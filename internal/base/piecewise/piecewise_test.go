@@ -296,8 +296,11 @@ func TestOneUserCannotTakeEveryCall(t *testing.T) {
 			t.Errorf("one user has opened %d calls, or another none", opened.Load())
 		}
 		time.Sleep(2 * leaseTime)
-		if len(g.server.perUser) != 0 || !opens("greedy") {
-			t.Errorf("calls that have ended still count: %v", g.server.perUser)
+		g.server.mu.Lock()
+		users := len(g.server.perUser)
+		g.server.mu.Unlock()
+		if users != 0 || !opens("greedy") {
+			t.Errorf("calls that have ended still count, for %d users", users)
 		}
 	})
 }
