@@ -2,4 +2,4 @@ module hello
 
 go 1.27.0
 
-require github.com/ibm-messaging/mq-golang/v5 v5.6.0
+require github.com/ibm-messaging/mq-golang/v5 v5.7.3
