@@ -24,6 +24,7 @@ var routeUsers = []string{"stranger", "messaging", "readonly", "admin"}
 const (
 	routePassword  = "one line"
 	routeAuthority = `DEFINE QLOCAL(Q)
+ALTER QMGR DEADQ(Q)
 SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('messaging') AUTHADD(CONNECT)
 SET AUTHREC OBJTYPE(QUEUE) PROFILE(Q) PRINCIPAL('messaging') AUTHADD(PUT,GET,BROWSE,INQ)
 SET AUTHREC OBJTYPE(TOPIC) PROFILE(SYSTEM.BASE.TOPIC) PRINCIPAL('messaging') AUTHADD(PUB,SUB)
@@ -146,7 +147,7 @@ var admittedUsers = map[string][]string{
 		"GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data|/qmgrd/retained",
 		"POST /qmgrd/messages/search|/qmgrd/messages/count|/qmgrd/messages/download",
 		"POST /qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/message/retry",
-		"POST /qmgrd/put|/qmgrd/get|/qmgrd/select|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe"},
+		"POST /qmgrd/put|/qmgrd/get|/qmgrd/select|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe|/qmgrd/undeliverable"},
 }
 
 // requestsOf returns the method and a path for each route of a row, in each version of the REST API.

@@ -212,7 +212,7 @@ var queueRoutes = map[string]queueRoute{
 	"deadletter": func(r *ruleRig) mqi.RC {
 		md, _ := r.message(0)
 		r.ok("ALTER QMGR DEADQ(" + r.dest + ")")
-		return rcOf(r.c.Undeliverable(bg, md, r.body, "SOURCE", "", mqi.MQRC_Q_FULL, false))
+		return rcOf(disposeOf(r.c, md, r.body, "SOURCE", mqi.MQRC_Q_FULL, false))
 	},
 	"forwarded": func(r *ruleRig) mqi.RC {
 		r.forwarder.on = true

@@ -381,11 +381,17 @@ func (r *recordedRig) scanLater() {
 func (r *recordedRig) undeliverable(report int32, syncpoint bool) {
 	md := mqi.DefaultMD()
 	md.Persistence, md.Report, md.Priority = mqi.MQPER_PERSISTENT, report, 0
-	r.check(r.c.Undeliverable(bg, &md, []byte("m"), "NONE", "", mqi.MQRC_UNKNOWN_OBJECT_NAME, syncpoint))
+	r.check(disposeOf(r.c, &md, []byte("m"), "NONE", mqi.MQRC_UNKNOWN_OBJECT_NAME, syncpoint))
 }
 
 func (r *recordedRig) wantHandoffs(got, want int) {
 	if got != want {
 		r.t.Errorf("%d messages were handed off instead of %d", got, want)
 	}
+}
+
+// disposeOf treats a message as one that a local queue has refused.
+func disposeOf(c *Conn, md *mqi.MD, body []byte, queue string, why mqi.RC, syncpoint bool) error {
+	_, err := c.Dispose(mover.Undelivered{MD: *md, Data: body, To: mover.Destination{Queue: queue}, Reason: why, NoSyncpoint: !syncpoint})
+	return err
 }

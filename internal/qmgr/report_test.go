@@ -58,7 +58,7 @@ func TestReportData(t *testing.T) {
 		case 2053:
 			md := sent
 			md.Report, md.ReplyToQ, md.ReplyToQMgr, md.Format = tc.option, "REPLY", "QM1", mqi.MQFMT_STRING
-			wantRC(t, r.c.Undeliverable(bg, &md, []byte(long), "Q", "", 2053, false), 0)
+			wantRC(t, disposeOf(r.c, &md, []byte(long), "Q", 2053, false), 0)
 		}
 		s, md := r.get(r.c, reply, 0)
 		if len(s) != tc.data || s != long[:len(s)] || md.Feedback != tc.feedback || md.MsgType != mqi.MQMT_REPORT ||

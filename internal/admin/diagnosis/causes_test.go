@@ -200,7 +200,7 @@ func TestWhyMessagesStay(t *testing.T) {
 		for _, rc := range slices.Concat(slices.Repeat([]mqi.RC{2085}, 80), slices.Repeat([]mqi.RC{2053}, 30)) {
 			md := mqi.DefaultMD()
 			md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
-			x.check(x.c.Undeliverable(x.Context(), &md, nil, "Q", "B", rc, false))
+			x.check(qmgrtest.Dispose(x.c, &md, nil, "Q", "B", rc, false))
 		}
 		if got := x.findings(true); !strings.Contains(got, "include 2085 MQRC_UNKNOWN_OBJECT_NAME for Q at B, 2053 MQRC_Q_FULL for Q") {
 			x.Error(got)
@@ -210,7 +210,7 @@ func TestWhyMessagesStay(t *testing.T) {
 	stage(t, "dead letters", func(x *incident) {
 		md := mqi.DefaultMD()
 		md.Priority, md.Persistence = 0, mqi.MQPER_PERSISTENT
-		x.check(x.c.Undeliverable(x.Context(), &md, nil, "INIT", "B", mqi.MQFB_APPL_CANNOT_BE_STARTED, false))
+		x.check(qmgrtest.Dispose(x.c, &md, nil, "INIT", "B", mqi.MQFB_APPL_CANNOT_BE_STARTED, false))
 		if got := x.findings(true); !strings.Contains(got, "include 265 MQFB_APPL_CANNOT_BE_STARTED for INIT at B") {
 			x.Error(got)
 		}

@@ -52,7 +52,7 @@ func (r *deadRig) bury(text, queue string, why mqi.RC, change ...func(*mqi.MD)) 
 	for _, f := range change {
 		f(&md)
 	}
-	wantRC(r.T, r.c.Undeliverable(bg, &md, []byte(text), queue, "", why, false), 0)
+	wantRC(r.T, qmgrtest.Dispose(r.c, &md, []byte(text), queue, "", why, false), 0)
 	return md
 }
 
@@ -192,7 +192,7 @@ func TestDiscardRuleIsCounted(t *testing.T) {
 	r := newDeadRig(t)
 	md := mqi.DefaultMD()
 	md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
-	if err := r.c.Undeliverable(bg, &md, nil, "Q", "", mqi.MQRC_Q_FULL, false); err != nil {
+	if err := qmgrtest.Dispose(r.c, &md, nil, "Q", "", mqi.MQRC_Q_FULL, false); err != nil {
 		t.Fatal(err)
 	}
 	r.handle("ACTION(DISCARD)")
@@ -302,14 +302,14 @@ func TestUndeliverable(t *testing.T) {
 
 	m := mqi.DefaultMD()
 	m.Priority, m.Persistence = 0, 0
-	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, true), 0)
+	wantRC(t, qmgrtest.Dispose(r.c, &m, nil, "A", "", mqi.MQRC_Q_FULL, true), 0)
 	r.wantDepths(map[string]int{"DLQ": 2})
 	wantRC(t, r.c.Backout(bg), 0)
 	r.wantDepths(map[string]int{"DLQ": 1})
 	r.OK("ALTER QLOCAL(DLQ) PUT(DISABLED)")
-	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_PUT_INHIBITED)
+	wantRC(t, qmgrtest.Dispose(r.c, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_PUT_INHIBITED)
 	r.OK("ALTER QMGR DEADQ(' ')")
-	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_UNKNOWN_OBJECT_NAME)
+	wantRC(t, qmgrtest.Dispose(r.c, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 }
 
 // PUTAUT(CTX): what the message's user may not put stays, or goes by the next rule. The handler must itself have the right to act
@@ -328,7 +328,7 @@ func TestDeadLetterPutAuthority(t *testing.T) {
 		t.Helper()
 		md := mqi.DefaultMD()
 		md.Priority, md.Persistence, md.UserIdentifier, md.PutDate = 0, 0, "joe", "20260101"
-		wantRC(t, admin.Undeliverable(bg, &md, nil, "X", "", mqi.MQRC_Q_FULL, false), 0)
+		wantRC(t, qmgrtest.Dispose(admin, &md, nil, "X", "", mqi.MQRC_Q_FULL, false), 0)
 	}
 	handle := func(rules string) {
 		t.Helper()

@@ -37,9 +37,7 @@ func TestRetryNeedsThePuttersAuthority(t *testing.T) {
 	put(queue, "B")
 	put(queue, "LATER")
 	put(topic, "B")
-	md := mqi.DefaultMD()
-	md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
-	wantRC(t, clerk.Undeliverable(bg, &md, nil, "B", "", mqi.MQRC_Q_FULL, false), 0)
+	put(queue, "B\x00x") // a reader of the header stops at the NUL
 	r.OK("DEFINE QLOCAL(LATER)")
 
 	r.handle("ACTION(RETRY)")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 // bounce runs the handler while the reader of queue A dead-letters whatever arrives. It returns the times of the arrivals.
@@ -23,7 +24,7 @@ func (r *deadRig) bounce(rules string) (times []time.Time) {
 		case strings.Contains(text, "put on A"):
 			times = append(times, r.Clock.Now())
 			body, md := r.get(a)
-			wantRC(r.T, r.c.Undeliverable(bg, &md, []byte(body), "A", "", mqi.MQRC_BACKOUT_THRESHOLD_REACHED, false), 0)
+			wantRC(r.T, qmgrtest.Dispose(r.c, &md, []byte(body), "A", "", mqi.MQRC_BACKOUT_THRESHOLD_REACHED, false), 0)
 		}
 	})
 	if ctx.Err() == nil {

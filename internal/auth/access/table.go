@@ -94,7 +94,7 @@ var Routes = []Row{
 		"POST "+rest+"/messaging/qmgr/{qm}/topic/{topic}/message", "GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data",
 		"POST /qmgrd/messages/search|/qmgrd/messages/download|/qmgrd/message/retry"),
 	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/select|/qmgrd/request|/qmgrd/publish|/qmgrd/subscribe",
-		"POST /qmgrd/messages/count|/qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete")),
+		"POST /qmgrd/messages/count|/qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/undeliverable")),
 	local(row(Topic, auth.Display, "GET /qmgrd/branches")), // the handlers of these two connect and check the topic
 	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
 	local(row(QueueManager, auth.Connect, "GET /qmgrd/history|/qmgrd/history/depth")), // each queue needs BROWSE, and each topic SUB
@@ -105,7 +105,7 @@ var Routes = []Row{
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/log/entries",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy|/qmgrd/explain",
 		"POST /qmgrd/support", "GET|POST|DELETE /qmgrd/users/entries",
-		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
+		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/trace|/qmgrd/deadletters"),
 }
 
 // Expand lists the commands or routes of a row.

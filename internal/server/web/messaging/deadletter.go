@@ -3,12 +3,14 @@ package messaging
 import (
 	"bytes"
 	"net/http"
+	"net/url"
 
 	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // maxRuleTable bounds the rule table of the dead-letter handler.
@@ -44,25 +46,48 @@ func (s *Service) postDeadLetters(w http.ResponseWriter, r *http.Request) error 
 	return out.End(n, err)
 }
 
-// postUndeliverable puts the message in the body on the dead-letter queue: reason, queue and format say what MQDLH says.
+// postUndeliverable puts the message in the body on the dead-letter queue, with an MQDLH that the query describes.
+// It is an ordinary MQPUT by the caller, so the caller's authority and limits apply.
 func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
+	x, err := s.newSession(r, applName(r.URL.Query()))
+	if err != nil {
+		return err
+	}
+	defer x.close()
+	deadQ, err := s.opt.Manager.DeadLetterQueue()
+	if err != nil {
+		return err
+	}
+	if err := s.openIn(x, r, deadQ, "", mqi.MQOO_OUTPUT); err != nil {
+		return err
+	}
+	md, header, err := s.deadLetterHeader(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	body, err := s.readMessageBody(r, header, nil)
+	if err != nil {
+		return err
+	}
+	pmo := mqi.DefaultPMO()
+	pmo.Options = mqi.MQPMO_NO_SYNCPOINT | mqi.MQPMO_SYNC_RESPONSE
+	if err := x.c.Put(r.Context(), x.h, &md, &pmo, body); err != nil && !isWarning(err) {
+		return err
+	}
+	x.end(r.Context())
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// deadLetterHeader returns the descriptor and the MQDLH of a nonpersistent dead letter, from the query of postUndeliverable.
+func (s *Service) deadLetterHeader(q url.Values) (mqi.MD, []byte, error) {
+	md := mqi.DefaultMD()
 	reason, err := exchange.ParseInt("reason", q.Get("reason"), 1, 999999999)
 	if err != nil {
-		return err
+		return md, nil, err
 	}
-	body, err := s.readMessageBody(r, nil, nil)
-	if err != nil {
-		return err
-	}
-	c, err := s.opt.Manager.Connect(r.Context(), exchange.IdentityOf(r),
-		qmgr.ConnectOptions{ApplName: applName(q), Caller: qmgr.CallerRequest})
-	if err != nil {
-		return err
-	}
-	defer exchange.Leave(r, c)
-	md := mqi.DefaultMD()
-	md.Format, md.Priority, md.Persistence = q.Get("format"), 0, mqi.MQPER_NOT_PERSISTENT
+	m := s.opt.Manager
+	md.Format, md.Priority, md.Persistence, md.CodedCharSetID = q.Get("format"), 0, mqi.MQPER_NOT_PERSISTENT, m.CCSID()
 	for _, v := range []struct {
 		key string
 		to  *int32
@@ -70,14 +95,14 @@ func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) erro
 		if text := q.Get(v.key); text != "" {
 			n, err := exchange.ParseInt(v.key, text, 0, 1<<31-1)
 			if err != nil {
-				return err
+				return md, nil, err
 			}
 			*v.to = int32(n)
 		}
 	}
-	if err := c.Undeliverable(r.Context(), &md, body, q.Get("queue"), "", mqi.RC(reason), false); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	letter := xmitq.DeadLetter{Reason: int32(reason), DestQName: q.Get("queue"), DestQMgrName: m.Name(), PutApplType: mqi.MQAT_UNIX,
+		PutApplName: mqi.Cut(applName(q), mqi.MQ_PUT_APPL_NAME_LENGTH)}
+	letter.PutDate, letter.PutTime = msghead.PutDateTime(m.Clock().Now())
+	md, header := xmitq.Bury(&md, letter, m.CCSID())
+	return md, header, nil
 }

@@ -47,6 +47,15 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 	if err != nil {
 		return nil, err
 	}
+	if err := s.openIn(x, r, queue, target, options); err != nil {
+		x.close()
+		return nil, err
+	}
+	return x, nil
+}
+
+// openIn opens the queue of a new session.
+func (s *Service) openIn(x *session, r *http.Request, queue, target string, options int32) error {
 	x.queue, x.target = queue, target
 	selector := ""
 	if options&mqi.MQOO_BROWSE != 0 {
@@ -54,15 +63,9 @@ func (s *Service) openQueueAt(r *http.Request, queue, target, appl string, optio
 	}
 	if options&mqi.MQOO_OUTPUT != 0 && s.opt.Manager.IsModel(queue) {
 		// Opening it would make a dynamic queue that ends with this request, and the messages with it.
-		err = mqi.Wrap("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
-	} else {
-		err = x.open(r.Context(), selector, options)
+		return mqi.Wrap("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
 	}
-	if err != nil {
-		x.close()
-		return nil, err
-	}
-	return x, nil
+	return x.open(r.Context(), selector, options)
 }
 
 // open makes the session use a new handle of its queue.
