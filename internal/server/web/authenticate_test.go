@@ -144,6 +144,7 @@ var (
 
 func TestEveryRouteChecksItsCaller(t *testing.T) {
 	h := newHTTPS(t)
+	command(t, h.Server, "ALTER QMGR DEADQ(Q)")
 	if len(h.patterns) < 40 {
 		t.Fatalf("only %d routes", len(h.patterns))
 	}
