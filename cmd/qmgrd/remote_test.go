@@ -314,7 +314,7 @@ func TestRemoteCommandsNeedAuthority(t *testing.T) {
 func TestLocalCommandsRefuseAContext(t *testing.T) {
 	testtier.Long(t)
 	r := newRemoteRig(t)
-	before := r.link.Bytes()
+	before := r.link.Accepted()
 	for _, line := range []string{"create @ops", "start @ops", "start @ops --create --detach", "stop @ops", "delete @ops", "check @ops",
 		"check @ops --security", "trn list @ops", "standalone @ops --accept-loss",
 		"mark-restored @ops", "group leave @ops", "recovery switch @ops", "setmqaut -m @ops -t qmgr -p ops +connect",
@@ -323,8 +323,8 @@ func TestLocalCommandsRefuseAContext(t *testing.T) {
 			t.Errorf("%s: %v", line, got)
 		}
 	}
-	if r.link.Bytes() != before {
-		t.Error("a command has contacted the server")
+	if before == 0 || r.link.Accepted() != before {
+		t.Errorf("the server had %d connections after context add, and %d after the commands", before, r.link.Accepted())
 	}
 }
 

@@ -19,6 +19,7 @@ type Link struct {
 	target        string
 	wg            sync.WaitGroup
 	forward, back direction
+	accepted      atomic.Int64
 
 	mu    invariants.Turn // held while the target is dialled
 	cut   bool
@@ -42,6 +43,7 @@ func NewLink(t testing.TB, target string) *Link {
 	l := &Link{Addr: ln.Addr().String(), machine: machineOf(t), target: target, conns: map[net.Conn]bool{}}
 	l.wg.Go(func() {
 		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
+			l.accepted.Add(1)
 			l.connect(in)
 		}
 	})
@@ -55,6 +57,9 @@ func NewLink(t testing.TB, target string) *Link {
 
 // ConnName returns the proxy's address as a CONNAME.
 func (l *Link) ConnName() string { return ConnName(l.Addr) }
+
+// Accepted returns the number of connections that have been made to the proxy.
+func (l *Link) Accepted() int64 { return l.accepted.Load() }
 
 // Bytes returns the number of bytes forwarded to the target.
 func (l *Link) Bytes() int64 { return l.forward.bytes.Load() }
