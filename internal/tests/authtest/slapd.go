@@ -52,13 +52,15 @@ func startSlapd(t testing.TB, config, databaseConfig, ldif string) *Slapd {
 	WriteFile(t, filepath.Join(dir, "slapd.conf"),
 		"TLSCertificateFile ssl/qm.pem\nTLSCertificateKeyFile ssl/qm.pem\nTLSCACertificateFile ssl/trust.pem\n"+config+"\n"+slapdConf+databaseConfig)
 	load := exec.Command(program, "-T", "add", "-q", "-f", "slapd.conf")
-	load.Dir, load.Stdin = dir, strings.NewReader(ldif)
-	if out, err := load.CombinedOutput(); err != nil {
-		t.Fatalf("loading the directory: %v\n%s", err, out)
+	var out strings.Builder
+	load.Dir, load.Stdin, load.Stdout, load.Stderr = dir, strings.NewReader(ldif), &out, &out
+	check(t, testnet.StartProcess(load))
+	if err := load.Wait(); err != nil {
+		t.Fatalf("loading the directory: %v\n%s", err, &out)
 	}
 	server := exec.CommandContext(t.Context(), program, "-d", "0", "-f", "slapd.conf", "-h", "ldap://"+s.Addr+" ldaps://"+s.TLSAddr)
 	server.Dir = dir
-	check(t, server.Start())
+	check(t, testnet.StartProcess(server))
 	t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
 	testnet.Eventually(t, "slapd to listen", func() bool {
 		conn, err := net.Dial("tcp", s.TLSAddr)

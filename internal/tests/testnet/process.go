@@ -22,6 +22,14 @@ const childFlag = "-testnet.node"
 // forking is held while a child process is started.
 var forking sync.Mutex
 
+// StartProcess starts a command. Until a child executes its program, it holds the listeners of every node in this process.
+// A test that runs beside such nodes must use this function, or their restart can find its port in use.
+func StartProcess(cmd *exec.Cmd) error {
+	forking.Lock()
+	defer forking.Unlock()
+	return cmd.Start()
+}
+
 // awaitForks returns once the children that were being started have released this process's closed sockets.
 func awaitForks() {
 	forking.Lock()
@@ -68,9 +76,7 @@ func (n *Node) spawn(ready chan<- struct{}) {
 	n.check(err)
 	stdout, err := cmd.StdoutPipe()
 	n.check(err)
-	forking.Lock()
-	defer forking.Unlock()
-	n.check(cmd.Start())
+	n.check(StartProcess(cmd))
 	n.process, n.stop = cmd.Process, func() { stdin.Close() }
 	if n.opt.Release != "" {
 		n.stop = func() { n.Signal(syscall.SIGTERM) }

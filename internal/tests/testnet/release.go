@@ -105,9 +105,7 @@ func run(t testing.TB, dir, program string, args ...string) string {
 	var out strings.Builder
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &out
-	forking.Lock()
-	err := cmd.Start()
-	forking.Unlock()
+	err := StartProcess(cmd)
 	if err == nil {
 		err = cmd.Wait()
 	}
