@@ -30,6 +30,7 @@ var workPhrases = []struct{ part, phrase string }{
 	{"MQTT, QoS 0", "streaming"},
 	{"query all", "querying a whole retained tree"},
 	{"clear", "clearing retained topics"},
+	{"retained in memory", "using retained topics in memory"},
 	{"single-use topics", "publishing to new topics"},
 	{"MQTT, idle connections", "opening MQTT connections"},
 }
