@@ -90,11 +90,9 @@ func TestKeytoolRecipeGivesAWorkingKeyRepository(t *testing.T) {
 		"-destkeystore key.jks -deststoretype JKS -deststorepass old-password\n"
 	shell := exec.CommandContext(t.Context(), "sh", "-ec", makeJKS+guide.Find(t, "migrating.md", "keytool"))
 	shell.Dir, shell.Stdin = r.Dir()+"/ssl", strings.NewReader("old-password\n")
-	var out strings.Builder
-	shell.Stdout, shell.Stderr = &out, &out
-	check(t, testnet.StartProcess(shell))
-	if err := shell.Wait(); err != nil {
-		t.Fatalf("%v\n%s", err, &out)
+	out, err := testnet.CombinedOutput(shell)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 	r.MQSC("ALTER CHANNEL(TLS) CHLTYPE(SVRCONN) SSLCAUTH(REQUIRED)\n%s", recipe(t, "migrating.md", "KEYRPWD("))
 	r.admits(certified(r))

@@ -52,11 +52,10 @@ func startSlapd(t testing.TB, config, databaseConfig, ldif string) *Slapd {
 	WriteFile(t, filepath.Join(dir, "slapd.conf"),
 		"TLSCertificateFile ssl/qm.pem\nTLSCertificateKeyFile ssl/qm.pem\nTLSCACertificateFile ssl/trust.pem\n"+config+"\n"+slapdConf+databaseConfig)
 	load := exec.Command(program, "-T", "add", "-q", "-f", "slapd.conf")
-	var out strings.Builder
-	load.Dir, load.Stdin, load.Stdout, load.Stderr = dir, strings.NewReader(ldif), &out, &out
-	check(t, testnet.StartProcess(load))
-	if err := load.Wait(); err != nil {
-		t.Fatalf("loading the directory: %v\n%s", err, &out)
+	load.Dir, load.Stdin = dir, strings.NewReader(ldif)
+	out, err := testnet.CombinedOutput(load)
+	if err != nil {
+		t.Fatalf("loading the directory: %v\n%s", err, out)
 	}
 	server := exec.CommandContext(t.Context(), program, "-d", "0", "-f", "slapd.conf", "-h", "ldap://"+s.Addr+" ldaps://"+s.TLSAddr)
 	server.Dir = dir

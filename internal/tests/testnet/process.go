@@ -30,6 +30,17 @@ func StartProcess(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
+// CombinedOutput runs a command as cmd.CombinedOutput does, but starts it with StartProcess.
+func CombinedOutput(cmd *exec.Cmd) (string, error) {
+	var out strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := StartProcess(cmd); err != nil {
+		return "", err
+	}
+	err := cmd.Wait()
+	return out.String(), err
+}
+
 // awaitForks returns once the children that were being started have released this process's closed sockets.
 func awaitForks() {
 	forking.Lock()

@@ -102,17 +102,13 @@ func releasedSource(t testing.TB, commit string) string {
 // run runs a program that must succeed, and returns its output.
 func run(t testing.TB, dir, program string, args ...string) string {
 	t.Helper()
-	var out strings.Builder
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &out
-	err := StartProcess(cmd)
-	if err == nil {
-		err = cmd.Wait()
-	}
+	cmd.Dir = dir
+	out, err := CombinedOutput(cmd)
 	if err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, &out)
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}
-	return strings.TrimSpace(out.String())
+	return strings.TrimSpace(out)
 }
 
 // Ends are the ways in which a queue manager can end before an upgrade.
