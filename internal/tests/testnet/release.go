@@ -15,22 +15,23 @@ import (
 
 // The commits of releases that a test names, because a feature or a fault begins or ends there.
 const (
-	FirstRelease   = "94ded9e"  // 0.1.0
-	SecondRelease  = "2221eba"  // 0.2.0: channels, clusters, groups and backups
-	ThirdRelease   = "8deaa5d5" // 0.3.0: replication
-	FourthRelease  = "6ca1858d" // 0.4.0: pinned files
-	FifthRelease   = "e7b11de1" // 0.5.0: shared bodies and recovery groups
-	SixthRelease   = "3809e7bf" // 0.6.0: patched headers
-	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
-	EighthRelease  = "b7cf5e68" // 0.8.0: MQTT sessions and direct delivery
-	NinthRelease   = "2428612d" // 0.9.0: a stop in place, and kept retained publications
-	TenthRelease   = "dbe8833e" // 0.10.0: the history, and the markers of subscriptions that are behind
+	FirstRelease    = "94ded9e"  // 0.1.0
+	SecondRelease   = "2221eba"  // 0.2.0: channels, clusters, groups and backups
+	ThirdRelease    = "8deaa5d5" // 0.3.0: replication
+	FourthRelease   = "6ca1858d" // 0.4.0: pinned files
+	FifthRelease    = "e7b11de1" // 0.5.0: shared bodies and recovery groups
+	SixthRelease    = "3809e7bf" // 0.6.0: patched headers
+	SeventhRelease  = "34e97826" // 0.7.0: retained versions, linked directories and key databases
+	EighthRelease   = "b7cf5e68" // 0.8.0: MQTT sessions and direct delivery
+	NinthRelease    = "2428612d" // 0.9.0: a stop in place, and kept retained publications
+	TenthRelease    = "dbe8833e" // 0.10.0: the history, and the markers of subscriptions that are behind
+	EleventhRelease = "66b2fb5a" // 0.11.0: queued HTTP requests
 )
 
 // Releases lists the commit of every release, oldest first. The data of each must open.
 var Releases = []string{
 	FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease, NinthRelease,
-	TenthRelease,
+	TenthRelease, EleventhRelease,
 }
 
 // PreviousRelease is the latest release, and the only one that may run beside the current code.
