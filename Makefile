@@ -23,7 +23,7 @@ all: build
 # Each feature adds its own targets, and appends to E2E_TARGETS, CRASH_TARGETS and BENCH_TARGETS.
 include $(wildcard make/*.mk)
 
-MAIN_TARGETS := build|libmqm|install|dist|clean|help-all|demo[a-z-]*|lint|test|test-all|race|crash|fuzz|soak|bench|bench-page
+MAIN_TARGETS := build|libmqm|install|dist|clean|help-all|demo|demo-console|try|check-changed|lint|test|test-all|race|crash|fuzz|soak|bench|bench-page
 list_targets = grep -hE '^($1):.*\#\# ' $(MAKEFILE_LIST) | LC_ALL=C sort -t: -k1,1 | awk -F':.*\#\# ' -f make/help.awk
 
 help: ## list the main targets
