@@ -185,6 +185,27 @@ for (const [verb, past] of [['Delete', 'deleted'], ['Move', 'moved'], ['Retry', 
   }
 }
 
+test('a retry delivers a letter with reason 2035 only if it is checked', async () => {
+  qm.mqsc('DEFINE QLOCAL(DENIED)\nDEFINE QLOCAL(DENIED.TO)\nALTER QMGR DEADQ(DENIED)');
+  for (const [order, reason] of [[1, 2053], [2, 2035], [3, 2053]]) {
+    await page.request.post(`${qm.url}/qmgrd/undeliverable?queue=DENIED.TO&reason=${reason}&format=MQSTR`,
+      { data: `{"order":${order}}`, headers: { 'ibm-mq-rest-csrf-token': 'x' } });
+  }
+  await open(page, 'queue?name=DENIED');
+  await see(page, 'h1', 'DENIED');
+  await see(page, 'button', 'Retry all 3…');
+  await search('order');
+  await press('Retry 3 found…');
+  await run('Retry 3 messages', '2 messages delivered', '[role=status].warn');
+  await closeAndReload();
+  assert.deepEqual([orders('DENIED'), orders('DENIED.TO')], [[2], [1, 3]]);
+  await box(2).check();
+  await press('Retry 1 checked…');
+  await run('Retry 1 message', '1 message delivered');
+  await closeAndReload();
+  assert.deepEqual([orders('DENIED'), orders('DENIED.TO')], [[], [1, 3, 2]]);
+});
+
 test('a search beyond its limit acts on more only after counting them', async () => {
   await show('MANY', 1200);
   await search('order');

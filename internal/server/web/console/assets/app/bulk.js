@@ -38,14 +38,16 @@ export const countQueue = async queue => wholeQueue(await get('qmgrd/messages', 
 
 /**
  * Runs an action and returns its totals.
- * @param {keyof typeof PAST} action @param {string} queue @param {(Counted | Scan) & {to?: string}} request
+ * @param {keyof typeof PAST} action @param {string} queue @param {(Counted | Scan) & {to?: string, refused?: boolean}} request
+ *   With refused, a retry also delivers the letters that it would otherwise hold back.
  * @param {(text: string, progress: Progress) => void} report @param {AbortSignal} signal
  * @param {(line: {message?: import('./message.js').Message}, text: string) => void} [each] Receives each message.
  * @param {number} [earlier] The messages of the request that earlier attempts have removed.
  */
-export async function runBulk(action, queue, request, report, signal, each, earlier = 0) {
+export async function runBulk(action, queue, { refused, ...request }, report, signal, each, earlier = 0) {
   let totals = { text: '', done: 0, failed: 0 };
-  const response = await send('POST', `qmgrd/messages/${action}${queryString({ queue })}`, JSON.stringify(request), undefined, signal);
+  const query = queryString({ queue, ...refused && { refused: 'yes' } });
+  const response = await send('POST', `qmgrd/messages/${action}${query}`, JSON.stringify(request), undefined, signal);
   await readLines(response, (/** @type {Progress | {message?: import('./message.js').Message}} */ line, text) => {
     if ('examined' in line) {
       // The queue manager counts the earlier ones as gone or, if the action has stopped early, as untried.
@@ -76,7 +78,8 @@ const laterMessages = ({ request }) => h('p', {}, 'all' in request
  * @param {'move' | 'retry' | 'delete'} action @param {string} queue @param {Selection} selection @param {HTMLInputElement} [to]
  * @returns {import('./dialog.js').Action['run']}
  */
-function remove(action, queue, { request, onEnded }, to) {
+function remove(action, queue, { scope, request, onEnded }, to) {
+  const refused = action === 'retry' && scope === 'checked';
   let removed = 0;
   /** @type {Map<string | undefined, number>} How many messages each destination of a move has got. */
   const shares = new Map();
@@ -87,7 +90,7 @@ function remove(action, queue, { request, onEnded }, to) {
     const destination = to?.value.trim();
     let all = false;
     try {
-      const totals = await runBulk(action, queue, { ...request, to: destination }, (text, { done }) => {
+      const totals = await runBulk(action, queue, { ...request, to: destination, refused }, (text, { done }) => {
         if (done !== removed) shares.set(destination, (shares.get(destination) ?? 0) + done - removed);
         removed = done;
         report(withShares(text, destination));
@@ -118,6 +121,7 @@ const download = (queue, { request }) => async (report, signal) => {
 /** @param {string} queue @param {Selection} selection */
 export const askRetry = (queue, selection) => ask({ ...wording('Retry', queue, selection), run: remove('retry', queue, selection) },
   h('p', {}, 'Each message moves to the destination in its dead-letter header. One that fails again stays here.'),
+  selection.scope !== 'checked' && h('p', {}, 'A message that was refused for lack of authority stays too, unless you tick or open it.'),
   laterMessages(selection));
 
 /** @param {string} queue @param {Selection} selection */
