@@ -45,3 +45,12 @@ func canBeginWith[T comparable](prefix []T, n int, token func(int) (levelKind, T
 	}
 	return n >= len(prefix)
 }
+
+// Blocks reports whether a topic object with WILDCARD(BLOCK) keeps a topic from a filter that matches it.
+func (t *Tree) Blocks(f *Filter, topic string) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	n, _ := t.deepest(topic)
+	depth, _ := t.mem.blockAt(n)
+	return f.wild && depth > f.lits
+}

@@ -147,7 +147,7 @@ func (c *causes) likelyCause(f Finding, known map[Ref]bool, ofQueue map[string]R
 		}
 	case f.Kind == "queue" && (f.Problem == getDisabled || f.Problem == putDisabled):
 		return Ref{"queue", f.Name, unavailable}
-	case f.Problem == Hierarchy+"STARTING", f.Problem == Unconfirmed:
+	case f.Problem == Hierarchy+"STARTING", f.Problem == Unconfirmed, f.Problem == ResendWaits:
 		return c.byQueue[f.Name].Ref // the transmission queue has the neighbor's name
 	}
 	return Ref{}

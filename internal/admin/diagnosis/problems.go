@@ -49,6 +49,7 @@ const (
 	Hierarchy          = "Hierarchy " // and the STATUS of the relation
 	MoveWaits          = "Move waits"
 	Unconfirmed        = "Subscriptions not confirmed"
+	ResendWaits        = "Resend waits"
 	Recovering         = "Recovering subscriptions"
 	PublicationsHeld   = "Publications held"
 	UnconfirmedSwitch  = "Unconfirmed switch"
@@ -138,6 +139,7 @@ var problems = []remedy{
 	{"the-topic-tree-grows", names{growing, removedEarly, treeFull}, names{"TopicBranchGrowing", "TopicTreeAtLimit"}},
 	{"psmode-is-not-enabled", names{pubSubCompat, pubSubDisabled}, nil},
 	{"a-neighbor-does-not-answer", names{Hierarchy, MoveWaits, Unconfirmed}, nil},
+	{"a-resend-waits", names{ResendWaits}, nil},
 	{"publications-are-held", names{Recovering, PublicationsHeld}, nil},
 	{"publications-were-missed-or-doubled", names{MissedPublications, Doubled, UnconfirmedSwitch}, nil},
 

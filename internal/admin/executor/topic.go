@@ -94,13 +94,17 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	}
 	limit := qmgr.DiscardLimitOf(x.ctx)
 	remove := func() (int, error) { return subs.ClearRetained(filter, limit) }
-	var topics []pubsub.RetainedAt
+	var topics qmgr.KnownTopics
+	var gone int
 	if x.clearsGlobally() {
 		topics = live.KnownTopics(filter)
 		if e := subs.MayClearGlobally(topics); e != nil {
 			return command.Conflict(mqi.RC(e.RC), x.c.Name, fmt.Sprintf("SCOPE(GLOBAL) cannot publish on topic %.200q: %s", e.Topic, e.Why))
 		}
-		remove = func() (int, error) { return subs.ClearGlobally(filter, topics) }
+		remove = func() (n int, err error) {
+			n, gone, err = subs.ClearGlobally(filter, topics, limit)
+			return n, err
+		}
 	}
 	if scratch != nil {
 		scratch.outcome.Discarded = live.CountRetained(filter)
@@ -118,8 +122,10 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	switch {
 	case err != nil:
 		return x.changeFailed(err)
-	case x.clearsGlobally() && len(topics) == 0:
+	case x.clearsGlobally() && topics.Empty() && !topics.Repeated:
 		return command.WithWarnings(x.cleared(filter, n), []attr.Message{{ID: msgNothingMatched}})
+	case x.clearsGlobally() && (gone > 0 || n == 0 && topics.Repeated):
+		return x.clearedWithoutPublications(n, gone)
 	}
 	return x.cleared(filter, n)
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
@@ -28,5 +30,18 @@ func (x *Request) cleared(filter *pubsub.Filter, n int) *attr.Reply {
 	default:
 		reply.Note = none + `Check the spelling and the case; \tree lists the branches.`
 	}
+	return &reply
+}
+
+// clearedWithoutPublications is the reply to a global clear that has matched topics on which this queue manager retains nothing.
+// It has removed n publications here, and has sent the clear for gone other topics.
+func (x *Request) clearedWithoutPublications(n, gone int) *attr.Reply {
+	reply := *x.Success(x.c.Name)
+	if gone == 0 {
+		reply.Note = "The matching topics have been cleared globally before, so nothing was sent. REFRESH QMGR TYPE(PROXYSUB) sends that again."
+		return &reply
+	}
+	reply.Note = fmt.Sprintf("Cleared %s, and any copies on other queue managers for %s without a publication here. %s",
+		english.Plural(n, "retained publication", ""), english.Plural(gone, "topic", ""), pubsub.WhenUnusedGo(x.m.QmgrDef().Int("TREELIFE")))
 	return &reply
 }

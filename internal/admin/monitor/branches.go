@@ -33,6 +33,8 @@ func (s *scrape) writeBranches() {
 	writeFamilies(s, []pressure{s.manager.Topics().Pressure()}, func(*pressure) []string { return labels }, []metric[pressure]{
 		{"qmgrd_topic_tree_bytes", gauge, "Estimated memory of the topic tree.", func(p *pressure) int64 { return p.Bytes }},
 		{"qmgrd_topic_tree_bound_bytes", gauge, "Memory beyond which unused topics go early.", func(p *pressure) int64 { return p.Bound }},
+		{"qmgrd_topic_remembered_removals", gauge, "Removed retained publications that are remembered, so that old copies cannot return.",
+			func(*pressure) int64 { return int64(s.manager.Subscriptions().Retained().RemovedCount()) }},
 		{"qmgrd_topic_removed_early_total", counter, "Unused topics removed before TREELIFE.",
 			func(p *pressure) int64 { return p.RemovedEarly.Count }},
 		{"qmgrd_topic_refusals_total", counter, "New topics and retained publications refused for lack of memory.",

@@ -2,6 +2,7 @@ package distpub
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,11 +12,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // longSilence is how long a peer may owe a receipt before that is reported.
 const longSilence = 3 * time.Second
+
+// longStall is how long a resend may wait before that is reported.
+const longStall = time.Minute
 
 // switchReported is how long an unconfirmed switch of parents is a finding.
 const switchReported = time.Hour
@@ -27,7 +32,8 @@ const withoutParent = "until it is ACTIVE, publications stay with this queue man
 
 // Findings implements diagnosis.Source.
 func (e *Engine) Findings(admin bool) []diagnosis.Finding {
-	return slices.Concat(e.recoveryFindings(), e.relationFindings(admin), e.switchFindings(), e.silenceFindings(), e.incidentFindings())
+	return slices.Concat(e.recoveryFindings(), e.relationFindings(admin), e.switchFindings(), e.silenceFindings(), e.resendFindings(),
+		e.incidentFindings())
 }
 
 // Outlook implements diagnosis.PubSub.
@@ -73,6 +79,31 @@ func (e *Engine) silenceFindings() (list []diagnosis.Finding) {
 				Cause: fmt.Sprintf("it has not confirmed the latest proxy subscriptions for %v, and forwards no publications for those that it lacks; "+
 					"%s", age.Truncate(time.Second), e.silenceRemedy(peer))})
 		}
+	}
+	slices.SortFunc(list, func(a, b diagnosis.Finding) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+// resendFindings names the peers whose resend has not advanced for a minute.
+func (e *Engine) resendFindings() (list []diagnosis.Finding) {
+	if e.replays == nil {
+		return nil
+	}
+	for _, stall := range e.replays.Stalls() {
+		age := e.m.Clock().Now().Sub(stall.Since)
+		if age < longStall {
+			continue
+		}
+		obstacle := stall.Err.Error()
+		if _, isLimit := errors.AsType[qmgr.NoRoomError](stall.Err); !isLimit {
+			obstacle = "no message can be put for it: " + describe(mover.Reason(stall.Err))
+			if stall.Queue != "" {
+				obstacle += "; its transmission queue is " + stall.Queue
+			}
+		}
+		list = append(list, diagnosis.Finding{Kind: "queue manager", Name: stall.Peer.QMgr, Problem: diagnosis.ResendWaits,
+			Cause: fmt.Sprintf("the resend of retained publications to it has not advanced for %v, so it may keep old values; %s",
+				age.Truncate(time.Second), obstacle)})
 	}
 	slices.SortFunc(list, func(a, b diagnosis.Finding) int { return cmp.Compare(a.Name, b.Name) })
 	return list

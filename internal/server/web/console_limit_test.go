@@ -94,7 +94,7 @@ func TestCommandKeepsToMaxDiscard(t *testing.T) {
 func TestMaxDiscardIsRefusedWhereItCannotApply(t *testing.T) {
 	h := newHTTPS(t)
 	h.runWithin(400, -1, "CLEAR QLOCAL(Q)", "negative")
-	for _, text := range []string{"CLEAR TOPICSTR('t') CLRTYPE(RETAINED) SCOPE(GLOBAL)", "PURGE CHANNEL(C) CHLTYPE(MQTT)"} {
+	for _, text := range []string{"CLEAR QLOCAL(Q) CMDSCOPE(QM2)", "PURGE CHANNEL(C) CHLTYPE(MQTT)"} {
 		h.runWithin(400, 5, text, "maxDiscard cannot limit")
 	}
 }

@@ -19,7 +19,7 @@ func (s *Server) discardLimit(r *http.Request, c *attr.Command, maxDiscard *int,
 		return nil, nil
 	case *maxDiscard < 0:
 		return nil, exchange.Refuse("MQWB9104E", "maxDiscard must not be negative")
-	case commandTarget(r) != s.opt.Name, c.Peek("CMDSCOPE") != "", c.Verb == "CLEAR" && c.Peek("SCOPE") == "GLOBAL":
+	case commandTarget(r) != s.opt.Name, c.Peek("CMDSCOPE") != "":
 		return nil, exchange.Refuse("MQWB9104E", "maxDiscard cannot limit a command on other queue managers")
 	case c.Verb == "PURGE", c.Verb == "RECOVER":
 		return nil, exchange.Refuse("MQWB9104E", "maxDiscard cannot limit %s %s", c.Verb, c.Object)

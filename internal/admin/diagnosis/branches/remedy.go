@@ -100,7 +100,7 @@ func (p *planner) selectionRemedies(ctx context.Context, selection pubsub.Select
 	if row.Retained > 0 && row.KeptBy != pubsub.KeptByRetained && selection.KeptBy == "" {
 		selection.KeptBy = pubsub.KeptByRetained
 		row.Selection = &selection
-		list = append(list, p.clear(&row))
+		list = append(list, p.clear(ctx, &row))
 	}
 	return list
 }
@@ -119,7 +119,7 @@ func (p *planner) remedy(ctx context.Context, row *pubsub.BranchRow, holder pubs
 	case row.Selection == nil:
 		return Remedy{Effect: fmt.Sprintf("No command selects just the row '%s'. %s", shorten(row.Pattern, 200), patternAdvice(row))}
 	case holder == pubsub.KeptByRetained:
-		return p.clear(row)
+		return p.clear(ctx, row)
 	}
 	filter, err := row.Selection.Filter()
 	if err != nil {

@@ -56,6 +56,8 @@ type View struct {
 	Memory   *pubsub.Pressure `json:"memory,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Advice   []string         `json:"advice,omitempty"` // for the rows that no branch holds
+	// Remembered counts the removed publications of which this queue manager keeps a record. They are not topics.
+	Remembered int64 `json:"remembered,omitempty"`
 }
 
 // Of counts a branch. The caller has checked the user's authority.
@@ -83,7 +85,7 @@ func Of(ctx context.Context, m *qmgr.Manager, r Request) (*View, error) {
 		}
 	}
 	if r.Root {
-		v.Memory = new(m.Topics().Pressure())
+		v.Memory, v.Remembered = new(m.Topics().Pressure()), int64(m.Subscriptions().Retained().RemovedCount())
 		for _, warning := range []string{RemovedEarly(m, v.Memory), Refused(m, v.Memory)} {
 			if warning != "" {
 				v.Warnings = append(v.Warnings, warning)

@@ -34,6 +34,9 @@ func routes(member string, topic *directory.Topic) bool {
 	return !topic.TopicHost || slices.Contains(topic.Hosts, member)
 }
 
+// All returns the clustered topics. The caller must not change them.
+func (t *Table) All() []directory.Topic { return t.topics }
+
 // Clusters lists the clusters that have topics.
 func (t *Table) Clusters() []string {
 	var names []string
