@@ -12,7 +12,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
-	"github.com/qmgrd/qmgrd/mq"
 )
 
 // The trigger monitor: it waits on an initiation queue and starts the program of each trigger message with a shell, as
@@ -20,7 +19,7 @@ import (
 //	APPLICID 'the MQTMC2' ENVRDATA
 //
 // so that ENVRDATA(&) starts it in the background; otherwise the monitor waits for its end. A program that cannot be
-// started leaves its trigger message on the dead-letter queue.
+// started leaves its trigger message on the dead-letter queue. trigmon_stray.go deals with other messages.
 
 const (
 	defaultInitQ = "SYSTEM.DEFAULT.INITIATION.QUEUE"
@@ -89,52 +88,56 @@ func runmqtrm(e *cli.Env, p *cli.Parsed) error {
 // trigmon runs until the queue manager ends or the queue gives nothing any more.
 func trigmon(e *cli.Env, cl *api.Client, queue string) error {
 	fmt.Fprintf(e.Stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, cl.QM)
+	left := &strays{e: e, queue: queue}
 	for {
-		request := api.GetRequest{Queue: queue, Appl: "runmqtrm", WaitMillis: initWait * 1000}
+		request := api.GetRequest{Queue: queue, Appl: "runmqtrm", WaitMillis: initWait * 1000, Filter: api.Filter{Selector: left.selector()}}
 		_, err := cl.Get(e.Ctx, request, api.ReceiverFunc(func(_ []byte, m *api.Message) error {
-			body := m.Data()
-			return startTriggered(e, cl, queue, m, body)
+			return startTriggered(e, cl, left, m)
 		}))
-		if err != nil {
+		if err != nil && !errors.Is(err, errStrayStays) {
 			return err
 		}
 	}
 }
 
-// startTriggered starts what one trigger message asks for. Only an error of the connection ends the monitor.
-func startTriggered(e *cli.Env, cl *api.Client, queue string, m *api.Message, body []byte) error {
-	message := &mq.Message{Format: m.Format, Encoding: m.Encoding, CCSID: m.CodedCharSetID, Body: body}
-	return runTrigger(e, cl.QM, queue, message, func(why int32) error {
-		err := cl.DeadLetter(e.Ctx, "runmqtrm", queue, m, why)
-		var refused *adminsock.Refusal
-		if errors.As(err, &refused) {
-			fmt.Fprintf(e.Stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", refused)
-			return nil
-		}
-		return err
-	})
+// startTriggered starts what one trigger message asks for. After an error, the message stays on its queue.
+func startTriggered(e *cli.Env, cl *api.Client, left *strays, m *api.Message) error {
+	deadLetter := func(why int32) error { return cl.DeadLetter(e.Ctx, "runmqtrm", left.queue, m, why) }
+	tm, err := parseTrigger(m.Format, m.Coding(), m.Data())
+	if err != nil {
+		return left.dispose(m.MessageID, m.Format, err, deadLetter)
+	}
+	err = runTrigger(e, cl.QM, left.queue, &tm, deadLetter)
+	if refused, ok := errors.AsType[*adminsock.Refusal](err); ok {
+		fmt.Fprintf(e.Stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", refused)
+		return nil
+	}
+	return err
+}
+
+// parseTrigger reads a trigger message, or says why the message is none.
+func parseTrigger(format string, coding mqi.Coding, body []byte) (mqi.TM, error) {
+	if format != mqi.MQFMT_TRIGGER {
+		return mqi.TM{}, fmt.Errorf("its format is %q, not %q", format, mqi.MQFMT_TRIGGER)
+	}
+	tm, _, err := mqi.ParseTM(body, coding)
+	return tm, err
 }
 
 // runTrigger starts the program of a trigger message, or calls deadLetter with the feedback code.
-func runTrigger(e *cli.Env, qm, queue string, m *mq.Message, deadLetter func(why int32) error) error {
+func runTrigger(e *cli.Env, qm, queue string, tm *mqi.TM, deadLetter func(why int32) error) error {
 	bury := func(why int32, text string, args ...any) error {
 		fmt.Fprintf(e.Stderr, "qmgrd: trigger message on %s: %s\n", queue, fmt.Sprintf(text, args...))
 		return deadLetter(why)
 	}
-	if m.Format != mqi.MQFMT_TRIGGER {
-		return bury(mqi.MQFB_TM_ERROR, "its format is %q, not %q", m.Format, mqi.MQFMT_TRIGGER)
-	}
-	tm, _, err := mqi.ParseTM(m.Body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID})
 	switch {
-	case err != nil:
-		return bury(mqi.MQFB_TM_ERROR, "%v", err)
 	case tm.ApplType != mqi.MQAT_UNIX:
 		return bury(mqi.MQFB_APPL_TYPE_ERROR, "process %s has application type %d; only APPLTYPE(UNIX) is supported",
 			tm.ProcessName, tm.ApplType)
 	case strings.TrimSpace(tm.ApplID) == "":
 		return bury(mqi.MQFB_APPL_CANNOT_BE_STARTED, "process %s of queue %s has no APPLICID", tm.ProcessName, tm.QName)
 	}
-	line, err := triggerCommand(&tm, qm)
+	line, err := triggerCommand(tm, qm)
 	if err != nil {
 		return bury(mqi.MQFB_TM_ERROR, "%v", err)
 	}

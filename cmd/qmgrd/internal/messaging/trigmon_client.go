@@ -3,6 +3,7 @@ package messaging
 import (
 	"bufio"
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -59,25 +60,63 @@ func runmqtmc(e *cli.Env, p *cli.Parsed) (err error) {
 		return err
 	}
 	fmt.Fprintf(e.Stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, conn.QueueManager())
+	left := &strays{e: e, queue: queue}
 	for {
-		m, err := q.Get(e.Ctx, mq.GetOptions{Wait: mq.Forever})
-		if err != nil && !errors.Is(err, mq.CallInterrupted) { // a program may be triggered twice
-			return err
-		}
-		if m == nil {
+		err := serveTrigger(e, conn, q, left)
+		if err == nil {
 			continue
 		}
-		err = runTrigger(e, conn.QueueManager(), queue, m, func(why int32) error { return deadLetterTrigger(e, conn, queue, *m, why) })
-		if err != nil { // if the connection is broken, the next get says so
-			fmt.Fprintf(e.Stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", err)
+		_ = conn.Backout(e.Ctx) // if it fails, the end of the connection does the same
+		switch {
+		// A client reconnects after a quiesce only in a call outside a unit of work, such as this open. Otherwise the open fails too.
+		case errors.Is(err, errStrayStays), errors.Is(err, mq.QMgrQuiescing), errors.Is(err, mq.QMgrStopping),
+			errors.Is(err, mq.ConnectionQuiescing):
+			_ = q.Close(e.Ctx) // if it fails, so does the open
+			if q, err = conn.OpenWith(e.Ctx, queue, mq.Input, mq.OpenOptions{Selector: left.selector()}); err != nil {
+				return err
+			}
+		case !errors.Is(err, mq.BackedOut) && !errors.Is(err, mq.CallInterrupted): // those two follow a reconnection
+			return err
 		}
 	}
 }
 
-func deadLetterTrigger(e *cli.Env, conn *mq.Conn, queue string, m mq.Message, why int32) error {
+// serveTrigger waits for one message. It removes a trigger message before it starts the program, and any other only together
+// with the put of its dead letter. After an error, the caller must back out.
+func serveTrigger(e *cli.Env, conn *mq.Conn, q *mq.Queue, left *strays) error {
+	m, err := q.Get(e.Ctx, mq.GetOptions{Wait: mq.Forever, Syncpoint: true})
+	if err != nil {
+		return err
+	}
+	tm, err := parseTrigger(m.Format, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID}, m.Body)
+	if err != nil {
+		return left.dispose(hex.EncodeToString(m.MsgID[:]), m.Format, err, func(why int32) error {
+			if err := deadLetterTrigger(e, conn, left.queue, *m, why, mq.PutOptions{Syncpoint: true}); err != nil {
+				return err
+			}
+			return conn.Commit(e.Ctx)
+		})
+	}
+	if err := conn.Commit(e.Ctx); err != nil && !errors.Is(err, mq.CallInterrupted) { // a program may be triggered twice
+		return err
+	}
+	err = runTrigger(e, conn.QueueManager(), left.queue, &tm, func(why int32) error {
+		return deadLetterTrigger(e, conn, left.queue, *m, why, mq.PutOptions{})
+	})
+	if err != nil { // if the connection is broken, the next get says so
+		fmt.Fprintf(e.Stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", err)
+	}
+	return nil
+}
+
+func deadLetterTrigger(e *cli.Env, conn *mq.Conn, queue string, m mq.Message, why int32, o mq.PutOptions) error {
 	attributes, err := conn.Inquire(e.Ctx, mqi.MQCA_DEAD_LETTER_Q_NAME)
 	if err != nil {
 		return err
+	}
+	deadQ := attributes.Text(mqi.MQCA_DEAD_LETTER_Q_NAME)
+	if deadQ == "" {
+		return errors.New("the queue manager has no DEADQ")
 	}
 	now := time.Now().UTC()
 	h := mqi.DLH{Reason: why, DestQName: queue, DestQMgrName: conn.QueueManager(), Encoding: m.Encoding, CodedCharSetID: m.CCSID,
@@ -87,5 +126,5 @@ func deadLetterTrigger(e *cli.Env, conn *mq.Conn, queue string, m mq.Message, wh
 		return err
 	}
 	m.Format, m.Body = mqi.MQFMT_DEAD_LETTER_HEADER, append(header, m.Body...)
-	return conn.Put1(e.Ctx, attributes.Text(mqi.MQCA_DEAD_LETTER_Q_NAME), &m, mq.PutOptions{})
+	return conn.Put1(e.Ctx, deadQ, &m, o)
 }

@@ -22,8 +22,8 @@ func TestTriggerMessageCoding(t *testing.T) {
 		}
 		var out, complaints bytes.Buffer
 		e := &cli.Env{Ctx: context.Background(), Stdout: &out, Stderr: &complaints}
-		m := &api.Message{Format: mqi.MQFMT_TRIGGER, Encoding: c.Encoding, CodedCharSetID: c.CCSID}
-		if err := startTriggered(e, &api.Client{QM: "QM1"}, "INITQ", m, body); err != nil {
+		m := &api.Message{Format: mqi.MQFMT_TRIGGER, Encoding: c.Encoding, CodedCharSetID: c.CCSID, BodyBase64: body}
+		if err := startTriggered(e, &api.Client{QM: "QM1"}, &strays{e: e, queue: "INITQ"}, m); err != nil {
 			t.Fatal(err)
 		}
 		_, arg, _ := strings.Cut(out.String(), "\n")

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/url"
 	"strconv"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // Descriptor describes each message of a put. The zero value is a text with the destination's defaults.
@@ -72,9 +74,16 @@ func WriteFrame(w io.Writer, b []byte) error {
 	return err
 }
 
-// DeadLetter puts a message that appl got from queue on the dead-letter queue.
+// DeadLetter puts a message that appl got from queue on the dead-letter queue. It keeps the descriptor, except for the context.
 func (c *Client) DeadLetter(ctx context.Context, appl, queue string, m *Message, reason int32) error {
-	query := url.Values{"appl": {appl}, "queue": {queue}, "reason": {fmt.Sprint(reason)},
+	head := *m
+	head.Body, head.BodyBase64, head.Properties = nil, nil, nil
+	descriptor, _ := json.Marshal(head) // its types cannot fail
+	reasonKey := "reason"
+	if m.Persistence == mqi.MQPER_PERSISTENT {
+		reasonKey = "persistentReason" // so that a release that ignores the descriptor refuses, instead of making the message nonpersistent
+	}
+	query := url.Values{"appl": {appl}, "queue": {queue}, reasonKey: {fmt.Sprint(reason)}, "descriptor": {string(descriptor)},
 		"format": {m.Format}, "encoding": {fmt.Sprint(m.Encoding)}, "ccsid": {fmt.Sprint(m.CodedCharSetID)}}
 	return c.call(ctx, post(UndeliverablePath, query, bytes.NewReader(m.Data())))
 }

@@ -2,6 +2,8 @@ package messaging
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"net/http"
 	"net/url"
 
@@ -79,15 +81,20 @@ func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) erro
 	return nil
 }
 
-// deadLetterHeader returns the descriptor and the MQDLH of a nonpersistent dead letter, from the query of postUndeliverable.
+// deadLetterHeader returns the descriptor and the MQDLH of a dead letter, from the query of postUndeliverable.
 func (s *Service) deadLetterHeader(q url.Values) (mqi.MD, []byte, error) {
 	md := mqi.DefaultMD()
-	reason, err := exchange.ParseInt("reason", q.Get("reason"), 1, 999999999)
+	reason, err := exchange.ParseInt("reason", cmp.Or(q.Get("reason"), q.Get("persistentReason")), 1, 999999999)
 	if err != nil {
 		return md, nil, err
 	}
 	m := s.opt.Manager
 	md.Format, md.Priority, md.Persistence, md.CodedCharSetID = q.Get("format"), 0, mqi.MQPER_NOT_PERSISTENT, m.CCSID()
+	if descriptor := q.Get("descriptor"); descriptor != "" {
+		if err := copyDescriptor(&md, descriptor); err != nil {
+			return md, nil, err
+		}
+	}
 	for _, v := range []struct {
 		key string
 		to  *int32
@@ -105,4 +112,20 @@ func (s *Service) deadLetterHeader(q url.Values) (mqi.MD, []byte, error) {
 	letter.PutDate, letter.PutTime = msghead.PutDateTime(m.Clock().Now())
 	md, header := xmitq.Bury(&md, letter, m.CCSID())
 	return md, header, nil
+}
+
+// copyDescriptor sets the fields of md that describe neither the data nor the context, from an api.Message in JSON. MQPUT checks them.
+func copyDescriptor(md *mqi.MD, descriptor string) error {
+	var m api.Message
+	if err := json.Unmarshal([]byte(descriptor), &m); err != nil {
+		return exchange.Refuse("MQWB9104E", "descriptor cannot be read: %v", err)
+	}
+	md.Version, md.Persistence, md.Priority, md.Expiry = 2, m.Persistence, m.Priority, m.Expiry
+	md.MsgType, md.Report, md.Feedback, md.ReplyToQ, md.ReplyToQMgr = m.MessageType, m.Report, m.Feedback, m.ReplyToQueue, m.ReplyToQmgr
+	md.MsgSeqNumber, md.Offset, md.MsgFlags, md.OriginalLength = m.MsgSeqNumber, m.Offset, m.MsgFlags, m.OriginalLength
+	var errs [3]error
+	md.MsgID, errs[0] = parseID("messageId", m.MessageID)
+	md.CorrelID, errs[1] = parseID("correlationId", m.CorrelationID)
+	md.GroupID, errs[2] = parseID("groupId", m.GroupID)
+	return cmp.Or(errs[:]...)
 }
