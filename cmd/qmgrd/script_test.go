@@ -39,6 +39,7 @@ func TestMain(m *testing.M) {
 
 // longScripts restart the members of a queue-sharing group many times, wait for timers, or make many keys or messages.
 var longScripts = []string{"bench.txt", "bench_cluster.txt", "bench_failover.txt", "bench_routes.txt", "group_recovery.txt",
+	"bench_outage.txt",
 	"group_removed.txt", "group_return.txt", "key_backups.txt", "npmclass_large.txt", "security_group.txt", "security_group_rules.txt",
 	"users_reload.txt"}
 

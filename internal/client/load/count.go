@@ -9,12 +9,14 @@ import (
 type Counts struct {
 	Sent      int64 `json:"sent"`     // the put succeeded, or is in progress
 	Received  int64 `json:"received"` // each message once
-	Lost      int64 `json:"lost"`     // sent, but not received by the end of the wait
+	Lost      int64 `json:"lost"`     // sent, not received by the end of the wait, and on no queue of the route
 	Doubled   int64 `json:"doubled"`
 	Reordered int64 `json:"reordered"` // a consumer had already got a later message of the same producer
 	Altered   int64 `json:"altered"`
 
-	Outstanding  int64 `json:"outstanding"`  // sent, but not received by a run that has not waited to the end
+	Outstanding  int64 `json:"outstanding"`  // sent and not received, but may still arrive: the sum of the next two
+	Pending      int64 `json:"pending"`      // found on a queue of the route
+	NotArrived   int64 `json:"notArrived"`   // not found, but the wait was cut short or the route cannot be seen
 	PutsInDoubt  int64 `json:"putsInDoubt"`  // they may have arrived, and are never lost
 	GetsInDoubt  int64 `json:"getsInDoubt"`  // missing messages that interrupted gets may have removed
 	Redelivered  int64 `json:"redelivered"`  // repeats that interrupted commits of gets account for
@@ -22,7 +24,21 @@ type Counts struct {
 }
 
 // Faulty reports whether a message is missing or wrong.
-func (c Counts) Faulty() bool { return c.Lost+c.Doubled+c.Reordered+c.Altered > 0 }
+func (c Counts) Faulty() bool { return c.Lost+c.Outstanding+c.Doubled+c.Reordered+c.Altered > 0 }
+
+// Locate divides the missing messages of a Result. found is how many messages of the run wait on the route.
+// The others stay lost only if the caller has seen the whole route.
+func (c *Counts) Locate(found int64, sawRoute bool) {
+	missing := c.Lost + c.Outstanding
+	c.Pending = min(found, missing)
+	if c.Lost > 0 && sawRoute {
+		c.Lost = missing - c.Pending
+	} else {
+		c.Lost = 0
+	}
+	c.Outstanding = missing - c.Lost
+	c.NotArrived = c.Outstanding - c.Pending
+}
 
 // Result is the outcome of a run.
 type Result struct {
@@ -30,6 +46,7 @@ type Result struct {
 	Seconds      float64 `json:"seconds"` // from the start of the sending to the last arrival
 	Rate         float64 `json:"rate"`    // messages received in a second
 	LongestPause float64 `json:"longestPauseSeconds"`
+	Watched      float64 `json:"watchedSeconds"` // how long the run looked for duplicates after its last arrival
 	Latency      Latency `json:"latency"`
 }
 
@@ -131,17 +148,19 @@ func (c *Consumer) CommitInDoubt(n int) {
 	c.run.mayRepeat += int64(n)
 }
 
-// Result returns the figures so far.
+// Result returns the figures so far. It does not know the route, so the caller must Locate any missing messages.
 func (r *Run) Result() Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := Result{Counts: r.counts, LongestPause: r.longestPause.Seconds(), Latency: Latency{Histogram: []Bucket{}}}
+	out := Result{Counts: r.counts, LongestPause: r.longestPause.Seconds(), Watched: r.watched.Seconds(),
+		Latency: Latency{Histogram: []Bucket{}}}
 	missing := int64(len(r.pending) - r.doubtful)
 	out.GetsInDoubt = min(missing, r.interruptedGets)
 	if r.waited {
 		out.Lost = missing - out.GetsInDoubt
 	} else {
 		out.Outstanding = missing - out.GetsInDoubt
+		out.NotArrived = out.Outstanding
 	}
 	out.Redelivered = min(out.Doubled, r.mayRepeat)
 	out.Doubled -= out.Redelivered
@@ -150,11 +169,17 @@ func (r *Run) Result() Result {
 	}
 	out.Seconds = max(r.lastArrival.Sub(r.start), time.Microsecond).Seconds()
 	out.Rate = float64(out.Received) / out.Seconds
-	quantiles, _ := r.latencies.GetValuesAtQuantiles([]float64{0.5, 0.99}) // the sketch is not empty
-	highest := r.highest.Seconds()
-	out.Latency = Latency{Median: min(quantiles[0]/1e6, highest), P99: min(quantiles[1]/1e6, highest), Highest: highest,
-		Histogram: r.histogram()}
+	out.Latency = Latency{Median: r.percentile(50), P99: r.percentile(99), Highest: r.highest.Seconds(), Histogram: r.histogram()}
 	return out
+}
+
+// percentile returns the latency of the nearest rank, in seconds. A message must have arrived.
+func (r *Run) percentile(percent int64) float64 {
+	n := r.counts.Received
+	rank := (percent*n + 99) / 100
+	// The sketch multiplies a quantile by n-1, and rounds down to a rank that counts from 0.
+	micros, _ := r.latencies.GetValueAtQuantile(min((float64(rank)-0.5)/float64(max(n-1, 1)), 1)) // the quantile is in range
+	return min(micros/1e6, r.highest.Seconds())
 }
 
 // histogram has buckets that end at 1, 2 and 5 times a power of ten, from the first that has a message to the last.

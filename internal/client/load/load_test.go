@@ -14,7 +14,8 @@ import (
 )
 
 func smallPlan(count int64) Plan {
-	return Plan{Pace: Pace{Producers: 1, Batch: 1, Duration: time.Hour, Count: count}, Size: 100, Backlog: 10, Wait: 30 * time.Second}
+	return Plan{Pace: Pace{Producers: 1, Batch: 1, Duration: time.Hour, Count: count}, Size: 100, Wait: 30 * time.Second,
+		Window: Window{Backlog: 10, Spare: 10}}
 }
 
 // through runs a plan whose route is a function of the number and the body of each message.
@@ -114,8 +115,89 @@ func TestLatencyCountsFromWhenAPutWasDue(t *testing.T) {
 
 func TestBacklogIsBoundedOnAStoppedRoute(t *testing.T) {
 	got, err := through(t, smallPlan(1000), func(int, []byte, *Consumer) error { return nil })
-	if err == nil || !strings.Contains(err.Error(), "no message arrived for 30s") || got.Sent > 10+30 || got.Lost != got.Sent {
+	if err == nil || !strings.Contains(err.Error(), "no message arrived for 30s") || got.Sent > 10+10 || got.Lost != got.Sent {
 		t.Errorf("got %+v and %v", got.Counts, err)
+	}
+}
+
+func TestWindowHoldsThroughALongOutage(t *testing.T) {
+	for _, wait := range []time.Duration{2 * time.Minute, time.Hour} {
+		for _, batch := range []int{1, 7, 500} {
+			plan := smallPlan(0)
+			plan.Batch, plan.Wait, plan.Window = batch, wait, Window{Backlog: 1000, Spare: 10}
+			got, _ := through(t, plan, func(int, []byte, *Consumer) error { return nil })
+			if got.Sent < 1000 || got.Sent > 1010 {
+				t.Errorf("batches of %d for %v: %d messages are on their way", batch, wait, got.Sent)
+			}
+		}
+	}
+}
+
+func TestRunGoesOnAfterAnOutageThatLosesEverything(t *testing.T) {
+	plan := smallPlan(5000)
+	plan.Batch, plan.Wait, plan.Window = 500, time.Hour, Window{Backlog: 1000, Spare: 100}
+	var start time.Time
+	var lost int64
+	got, err := through(t, plan, func(n int, body []byte, c *Consumer) error {
+		if n == 1 {
+			start = time.Now()
+		}
+		if time.Since(start) < 10*time.Minute {
+			lost++
+		} else {
+			deliver(c, body)
+		}
+		return nil
+	})
+	if want := (Counts{Sent: 5000, Received: 5000 - lost, Lost: lost}); err != nil || got.Counts != want || got.LongestPause > 661 {
+		t.Errorf("got %+v and %v, want %+v", got, err, want)
+	}
+}
+
+func TestProbesStayWithinTheBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := 0
+		err := New(smallPlan(1)).Probe(t.Context(), func(context.Context, [][]byte) error { sent++; return nil }, time.Second)
+		if err == nil || sent != 10 {
+			t.Errorf("sent %d probes: %v", sent, err)
+		}
+	})
+}
+
+func TestOnlyMessagesOnNoQueueOfTheRouteAreLost(t *testing.T) {
+	for _, tc := range []struct {
+		before   Counts
+		found    int64
+		sawRoute bool
+		want     Counts
+	}{
+		{Counts{Lost: 5}, 0, true, Counts{Lost: 5}},
+		{Counts{Lost: 5}, 3, true, Counts{Lost: 2, Outstanding: 3, Pending: 3}},
+		{Counts{Lost: 5}, 3, false, Counts{Outstanding: 5, Pending: 3, NotArrived: 2}},
+		{Counts{Lost: 5}, 6, true, Counts{Outstanding: 5, Pending: 5}}, // a probe, or a put in doubt, waits too
+		{Counts{Outstanding: 5, NotArrived: 5}, 3, true, Counts{Outstanding: 5, Pending: 3, NotArrived: 2}},
+	} {
+		got := tc.before
+		got.Locate(tc.found, tc.sawRoute)
+		if got != tc.want || !got.Faulty() {
+			t.Errorf("%+v: got %+v", tc, got)
+		}
+	}
+}
+
+func TestPercentilesUseTheNearestRank(t *testing.T) {
+	for count, want := range map[int64][2]float64{1: {1, 1}, 2: {1, 2}, 3: {2, 3}, 10: {5, 10}} {
+		got, _ := through(t, smallPlan(count), func(n int, body []byte, c *Consumer) error {
+			time.Sleep(time.Duration(n) * time.Second)
+			deliver(c, body)
+			return nil
+		})
+		if l := got.Latency; math.Abs(l.Median/want[0]-1) > 0.011 || math.Abs(l.P99/want[1]-1) > 0.011 {
+			t.Errorf("%d messages: got %+v, want %v", count, l, want)
+		}
+		if got.Watched != duplicateWait.Seconds() {
+			t.Errorf("it says that it looked for duplicates for %v seconds", got.Watched)
+		}
 	}
 }
 
@@ -181,7 +263,7 @@ func TestAbandonedRunCallsNothingLost(t *testing.T) {
 			}
 			return ctx.Err()
 		}})
-		if got, want := r.Result().Counts, (Counts{Sent: 4, Outstanding: 4, PutsInDoubt: 1}); err != nil || got != want {
+		if got, want := r.Result().Counts, (Counts{Sent: 4, Outstanding: 4, NotArrived: 4, PutsInDoubt: 1}); err != nil || got != want {
 			t.Errorf("got %+v and %v", got, err)
 		}
 	})

@@ -13,7 +13,8 @@ import (
 const (
 	// missingBacklogs limits the messages that have not arrived, in multiples of the backlog. It bounds the memory of a run.
 	missingBacklogs = 10
-	// nudgeInterval is how often one batch may exceed a full backlog. If the backlog was lost, the arrival of that batch shows it.
+	// nudgeInterval is the shortest time between nudges. A nudge is one message beyond a full backlog. If the backlog was lost,
+	// the arrival of the nudge shows it.
 	nudgeInterval = time.Second
 	// After the last expected arrival, a run waits for duplicates, and longer for messages that are in doubt.
 	duplicateWait = 200 * time.Millisecond
@@ -32,9 +33,15 @@ type Sender func(ctx context.Context, bodies [][]byte) error
 // Plan describes a run.
 type Plan struct {
 	Pace
-	Size    int           // of a body; at least MinSize
-	Backlog int           // messages that may be on their way; at least Batch
-	Wait    time.Duration // for the next arrival, before the run gives up
+	Window
+	Size int           // of a body; at least MinSize
+	Wait time.Duration // for the next arrival, before the run gives up
+}
+
+// Window limits the messages that are on their way to the sum of its fields.
+type Window struct {
+	Backlog int // at least Batch
+	Spare   int // for nudges
 }
 
 // Run counts the messages of one run. Its methods may be called concurrently.
@@ -56,8 +63,9 @@ type Run struct {
 	start, lastArrival, lastNudge time.Time
 	quietSince                    time.Time // the last arrival, or the put that ended an empty backlog
 	highest, longestPause         time.Duration
+	watched                       time.Duration // from the last arrival to the end of Send
 	interruptedGets, mayRepeat    int64
-	waited                        bool // Send has waited to the end, so what is missing is lost
+	waited                        bool // Send has waited to the end, so what is missing counts as lost
 }
 
 // progress has the highest sequence numbers of a producer.
@@ -72,6 +80,9 @@ func New(plan Plan) *Run {
 	return r
 }
 
+// SetWindow replaces the window of the plan. Call it before Send.
+func (r *Run) SetWindow(w Window) { r.plan.Window = w }
+
 // Probed reports whether a probe has arrived.
 func (r *Run) Probed() bool {
 	select {
@@ -82,15 +93,17 @@ func (r *Run) Probed() bool {
 	}
 }
 
-// Probe sends a message that is not counted at each interval, until one has arrived.
+// Probe sends a message that is not counted at each interval, until one has arrived. It sends no more than the backlog.
 func (r *Run) Probe(ctx context.Context, send Sender, interval time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.plan.Wait, fmt.Errorf("the probe did not arrive within %v", r.plan.Wait))
 	defer cancel()
 	body := r.template.newBody()
 	r.template.stamp(body, probeID, 0)
-	for ctx.Err() == nil {
-		if err := send(ctx, [][]byte{body}); err != nil && !errors.Is(err, ErrInDoubt) && ctx.Err() == nil {
-			return err
+	for sent := 0; ctx.Err() == nil; sent++ {
+		if sent < r.plan.Backlog {
+			if err := send(ctx, [][]byte{body}); err != nil && !errors.Is(err, ErrInDoubt) && ctx.Err() == nil {
+				return err
+			}
 		}
 		select {
 		case <-r.probed:
@@ -121,7 +134,17 @@ func (r *Run) Send(ctx, sending context.Context, senders []Sender) error {
 			for len(bodies[producer]) < n {
 				bodies[producer] = append(bodies[producer], r.template.newBody())
 			}
-			return r.sendBatch(ctx, sending, senders[producer], uint32(producer), bodies[producer][:n], due)
+			for n > 0 { // a nudge splits the batch
+				first, granted, err := r.reserve(sending, uint32(producer), n)
+				if granted > 0 {
+					err = r.sendBatch(ctx, senders[producer], id{uint32(producer), first}, bodies[producer][:granted], due)
+				}
+				if granted == 0 || err != nil {
+					return err
+				}
+				n -= granted
+			}
+			return nil
 		})
 	}()
 	var stalled error
@@ -147,23 +170,23 @@ func (r *Run) finish(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.waited = ctx.Err() == nil
+	if !r.lastArrival.IsZero() {
+		r.watched = time.Since(r.lastArrival)
+	}
 	if r.backlog > 0 && len(r.pending) > 0 {
 		r.longestPause = max(r.longestPause, time.Since(r.quietSince))
 	}
 }
 
-func (r *Run) sendBatch(ctx, sending context.Context, send Sender, producer uint32, bodies [][]byte, due time.Time) error {
-	first, err := r.reserve(sending, producer, len(bodies))
-	if first == 0 {
-		return err
-	}
+// sendBatch stamps and sends messages that reserve has granted.
+func (r *Run) sendBatch(ctx context.Context, send Sender, first id, bodies [][]byte, due time.Time) error {
 	if due.IsZero() {
 		due = time.Now()
 	}
 	for i, body := range bodies {
-		r.template.stamp(body, id{producer, first + int64(i)}, due.Sub(r.epoch))
+		r.template.stamp(body, id{first.producer, first.sequence + int64(i)}, due.Sub(r.epoch))
 	}
-	err = send(ctx, bodies)
+	err := send(ctx, bodies)
 	if err == nil {
 		return nil
 	}
@@ -172,7 +195,7 @@ func (r *Run) sendBatch(ctx, sending context.Context, send Sender, producer uint
 	defer r.mu.Unlock()
 	r.counts.Sent -= int64(len(bodies))
 	for i := range bodies {
-		m := id{producer, first + int64(i)}
+		m := id{first.producer, first.sequence + int64(i)}
 		if _, missing := r.pending[m]; missing && inDoubt {
 			r.pending[m] = true
 			r.doubtful++
@@ -187,23 +210,23 @@ func (r *Run) sendBatch(ctx, sending context.Context, send Sender, producer uint
 	return nil
 }
 
-// reserve waits until the backlog has room for n messages, and returns the first of their sequence numbers.
-// That is 0 after an error, and if ctx has ended first.
-func (r *Run) reserve(ctx context.Context, producer uint32, n int) (int64, error) {
+// reserve waits until the backlog has room for n messages, or a nudge is due. It returns the first sequence number, and how many
+// messages the producer may send. That is 0 after an error, and if ctx has ended first.
+func (r *Run) reserve(ctx context.Context, producer uint32, n int) (first int64, granted int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for r.backlog+n > r.plan.Backlog {
 		if ctx.Err() != nil {
-			return 0, nil
+			return 0, 0, nil
 		}
-		if min(time.Since(r.quietSince), time.Since(r.lastNudge)) >= nudgeInterval {
-			r.lastNudge = time.Now()
+		if r.nudgeIsDue() {
+			r.lastNudge, n = time.Now(), 1
 			break
 		}
 		r.room.Wait()
 	}
 	if overtaken := len(r.pending) - r.backlog; overtaken > missingBacklogs*r.plan.Backlog {
-		return 0, fmt.Errorf("the run ended early, because %d messages had not arrived although later ones had", overtaken)
+		return 0, 0, fmt.Errorf("the run ended early, because %d messages had not arrived although later ones had", overtaken)
 	}
 	if r.backlog == 0 {
 		r.quietSince = time.Now()
@@ -215,7 +238,17 @@ func (r *Run) reserve(ctx context.Context, producer uint32, n int) (int64, error
 	}
 	r.backlog += n
 	r.counts.Sent += int64(n)
-	return p.sent - int64(n) + 1, nil
+	return p.sent - int64(n) + 1, n, nil
+}
+
+// nudgeIsDue reports whether one more message may exceed the backlog. The intervals grow with the outage, so that the spare
+// messages last: with 100 of them, each is a tenth of the time without an arrival. The caller holds the lock.
+func (r *Run) nudgeIsDue() bool {
+	if r.backlog >= r.plan.Backlog+r.plan.Spare {
+		return false
+	}
+	interval := max(nudgeInterval, r.lastNudge.Sub(r.quietSince)/time.Duration(max(1, r.plan.Spare/10)))
+	return min(time.Since(r.quietSince), time.Since(r.lastNudge)) >= interval
 }
 
 func (r *Run) stalled() bool {

@@ -25,7 +25,8 @@ const applName = "qmgrd bench"
 type manager struct {
 	name    string
 	options mq.Options
-	control *mq.Conn    // for inquiries and the run's objects; nil for a context
+	given   string      // the name or context by which a command reaches it
+	control *connection // for inquiries and the run's objects; nil for a context
 	admin   *api.Client // nil with --connect
 	socket  string      // blank unless it is local
 
@@ -59,7 +60,7 @@ func (m *manager) answers(ctx context.Context) bool {
 
 // reach finds a local queue manager or a context. client is used instead if it has an address.
 func (s *session) reach(ctx context.Context, qm string, client mq.Options) (m *manager, err error) {
-	m = &manager{options: client, stderr: s.e.Stderr}
+	m = &manager{given: qm, options: client, stderr: s.e.Stderr}
 	if client.Addr == "" {
 		if m.admin, err = cli.Reach(s.data, qm); err != nil {
 			return nil, err
@@ -88,25 +89,12 @@ func (s *session) reach(ctx context.Context, qm string, client mq.Options) (m *m
 	return m, nil
 }
 
-// connect makes a connection that reconnects for as long as its calls' contexts allow. reconnected runs during a call.
-func (m *manager) connect(ctx context.Context, reconnected func()) (*mq.Conn, error) {
-	o := m.options
-	o.ApplName = applName
-	o.Reconnect = &mq.Reconnect{Timeout: maxDuration, Notify: func(err error) {
-		m.noteOutage(err)
-		if err == nil {
-			reconnected()
-		}
-	}}
-	return mq.Connect(ctx, o)
-}
-
 // queueInfo has the attributes of a queue, with the names and values of MQSC.
 type queueInfo struct {
-	Type, Target, TargType, RName, RQMName string
-	Trigger, StreamQ, QSGDisp              string
-	Cluster, ClusNL                        string
-	IPProcs, CurDepth, MaxDepth, MaxMsgL   int
+	Type, Target, TargType, RName, RQMName, XmitQ string
+	Trigger, StreamQ, QSGDisp                     string
+	Cluster, ClusNL                               string
+	IPProcs, CurDepth, MaxDepth, MaxMsgL          int
 
 	name string // after resolving an alias
 }
@@ -153,14 +141,14 @@ func (m *manager) inquire(ctx context.Context, name string) (queueInfo, error) {
 	}
 	a, err := q.Inquire(ctx, mq.QType, mq.BaseObject, mqi.MQIA_BASE_TYPE, mqi.MQCA_REMOTE_Q_NAME, mqi.MQCA_REMOTE_Q_MGR_NAME,
 		mq.TriggerControl, mqi.MQCA_STREAM_QUEUE_NAME, mq.OpenInputCount, mq.CurrentDepth, mq.MaxDepth, mq.MaxMsgLength,
-		mqi.MQCA_CLUSTER_NAME, mqi.MQCA_CLUSTER_NAMELIST, mqi.MQIA_QSG_DISP)
+		mqi.MQCA_CLUSTER_NAME, mqi.MQCA_CLUSTER_NAMELIST, mqi.MQIA_QSG_DISP, mqi.MQCA_XMIT_Q_NAME)
 	if errors.Is(err, mq.Reason(mqi.MQRC_SELECTOR_NOT_FOR_TYPE)) {
 		err = nil
 	}
 	info := queueInfo{Type: queueTypes[a.Int(mq.QType)], Target: a.Text(mq.BaseObject), RName: a.Text(mqi.MQCA_REMOTE_Q_NAME),
 		RQMName: a.Text(mqi.MQCA_REMOTE_Q_MGR_NAME), StreamQ: a.Text(mqi.MQCA_STREAM_QUEUE_NAME), IPProcs: a.Int(mq.OpenInputCount),
 		CurDepth: a.Int(mq.CurrentDepth), MaxDepth: a.Int(mq.MaxDepth), MaxMsgL: a.Int(mq.MaxMsgLength),
-		Cluster: a.Text(mqi.MQCA_CLUSTER_NAME), ClusNL: a.Text(mqi.MQCA_CLUSTER_NAMELIST)}
+		Cluster: a.Text(mqi.MQCA_CLUSTER_NAME), ClusNL: a.Text(mqi.MQCA_CLUSTER_NAMELIST), XmitQ: a.Text(mqi.MQCA_XMIT_Q_NAME)}
 	if a.Int(mqi.MQIA_QSG_DISP) == mqi.MQQSGD_SHARED {
 		info.QSGDisp = "shared"
 	}

@@ -48,7 +48,7 @@ func (s *session) newReceiver(ctx context.Context) (receiver, error) {
 	return func(ctx context.Context) error { return getSingly(ctx, q, o, counter) }, err
 }
 
-func (s *session) openInput(ctx context.Context, conn *mq.Conn, readAhead bool) (*mq.Queue, error) {
+func (s *session) openInput(ctx context.Context, conn *connection, readAhead bool) (*mq.Queue, error) {
 	if s.topic == "" {
 		mode := mq.InputShared
 		if readAhead {
@@ -90,7 +90,7 @@ func getSingly(ctx context.Context, q *mq.Queue, o mq.GetOptions, counter *load.
 	}
 }
 
-func getInUnits(ctx context.Context, conn *mq.Conn, q *mq.Queue, o mq.GetOptions, size int, counter *load.Consumer) error {
+func getInUnits(ctx context.Context, conn *connection, q *mq.Queue, o mq.GetOptions, size int, counter *load.Consumer) error {
 	batch := make([]mq.Message, size)
 	for {
 		n, err := q.GetBatch(ctx, batch, o)

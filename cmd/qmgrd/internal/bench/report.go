@@ -87,8 +87,14 @@ func (r *report) print(e *cli.Env, asJSON bool) error {
 		cli.Counted(r.Consumers, "consumer"), units)
 	line("Messages", "%s sent, %s received: %d lost, %d doubled, %d reordered, %d altered", humanize.Comma(r.Sent), humanize.Comma(r.Received),
 		r.Lost, r.Doubled, r.Reordered, r.Altered)
-	if r.Outstanding > 0 {
-		line("Pending", "%s had not arrived when the wait was cut short", cli.Counted(int(r.Outstanding), "message"))
+	if r.Pending > 0 {
+		line("Pending", "%s found on a queue of the route", cli.Counted(int(r.Pending), "message"))
+	}
+	if r.NotArrived > 0 {
+		line("Missing", "%s had not arrived, and may still be on the route", cli.Counted(int(r.NotArrived), "message"))
+	}
+	if r.Watched > 0 {
+		line("Doubles", "looked for until %s after the last arrival", shortTime(r.Watched))
 	}
 	if r.PutsInDoubt+r.GetsInDoubt+r.Redelivered > 0 {
 		line("In doubt", "%s, %d missing after an interrupted get, %d repeated after an interrupted commit",
@@ -116,7 +122,11 @@ func (r *report) print(e *cli.Env, asJSON bool) error {
 		}
 	}
 	for _, clue := range r.Clues {
-		line(clue.Stage, "%s", clue.Text)
+		if clue.Stage == "Remove" { // a command must stay on one line
+			out.WriteString(textwrap.Step(clue.Stage, clue.Text, 0))
+		} else {
+			line(clue.Stage, "%s", clue.Text)
+		}
 	}
 	r.drawHistogram(&out)
 	_, err := io.WriteString(e.Stdout, out.String())

@@ -14,14 +14,16 @@ import (
 
 const (
 	usualBacklog = 1000     // messages, unless the batches need more
+	usualSpare   = 100      // messages beyond the backlog, which show whether it was lost
 	backlogBytes = 64 << 20 // unless one batch needs more
 	traceSeconds = "10"
 )
 
-// inspect sets the backlog, and refuses a destination where the messages do not fit or, without --force, may reach another application.
+// inspect sets the window, and refuses a destination where the messages do not fit or, without --force, may reach another application.
 func (s *session) inspect(ctx context.Context) error {
 	p := &s.plan
 	p.Backlog = max(min(max(usualBacklog, 2*p.Producers*p.Batch), backlogBytes/p.Size), p.Batch)
+	p.Spare = min(usualSpare, max(backlogBytes/p.Size/10, 1))
 	if s.topic != "" {
 		if s.force {
 			return nil
@@ -37,13 +39,16 @@ func (s *session) inspect(ctx context.Context) error {
 	case errors.Is(err, mq.UnknownObject):
 		return s.to.named(err)
 	case err != nil && s.force:
-		return nil
+		return s.fitTransmissionQueues(ctx)
 	case err != nil:
 		return refusal(s.to.cannotInspect(s.receiveQueue, err))
 	case target.Type != "QLOCAL":
 		return fmt.Errorf("%s is no local queue of %s; name the queue where the messages arrive with --receive QM:QUEUE", target.name, s.to.name)
 	}
-	if err := s.fit(s.to, target); err != nil || s.force {
+	if err := s.fit(s.to, target); err != nil {
+		return err
+	}
+	if err := s.fitTransmissionQueues(ctx); err != nil || s.force {
 		return err
 	}
 	if danger := s.to.queueDanger(target); danger != nil || s.ownQueue {
@@ -63,18 +68,52 @@ func (m *manager) cannotInspect(object string, cause error) error {
 	return fmt.Errorf("cannot inspect %s on %s: %w", object, m.name, cause)
 }
 
-// fit limits the backlog to half of the free space of a local queue, which leaves the rest to other applications.
+// fit limits the window to half of the free space of a local queue, which leaves the rest to other applications.
 func (s *session) fit(m *manager, q queueInfo) (err error) {
 	p := &s.plan
-	p.Backlog = min(p.Backlog, (q.MaxDepth-q.CurDepth)/2)
+	room := (q.MaxDepth - q.CurDepth) / 2
 	switch {
 	case p.Size > q.MaxMsgL:
 		err = fmt.Errorf("--size %d is more than MAXMSGL(%d) of %s on %s", p.Size, q.MaxMsgL, q.name, m.name)
-	case p.Backlog < p.Batch:
+	case q.MaxDepth/2 < p.Batch && (p.Batch > 1 || q.CurDepth == 0):
+		err = fmt.Errorf("%s on %s is too small for --batch %d: it has MAXDEPTH(%d), and a run takes at most half of its free space",
+			q.name, m.name, p.Batch, q.MaxDepth)
+	case room < p.Batch:
 		err = fmt.Errorf("%s on %s is too full: it has CURDEPTH(%d) and MAXDEPTH(%d), and the run needs space for %d messages",
 			q.name, m.name, q.CurDepth, q.MaxDepth, 2*p.Batch)
+	case p.Backlog+p.Spare > room:
+		p.Spare = min(p.Spare, max(room/10, 1), room-p.Batch)
+		p.Backlog = min(p.Backlog, room-p.Spare)
 	}
 	return cli.WithCode(cli.ExitRefused, err)
+}
+
+// fitTransmissionQueues applies fit to the sender's transmission queues, where the messages wait during an outage.
+// If it cannot inspect one, it says so.
+func (s *session) fitTransmissionQueues(ctx context.Context) error {
+	note := func(what string, cause error) {
+		fmt.Fprintf(s.e.Stderr, "note: %v; up to %d messages of the run can wait there, whatever its free space\n",
+			s.from.cannotInspect(what, cause), s.plan.Backlog+s.plan.Spare)
+	}
+	if s.ownQueue {
+		return nil
+	}
+	queues, err := s.firstQueues(ctx)
+	if err != nil && s.from != s.to {
+		note("the transmission queue", err)
+	}
+	for _, first := range queues {
+		if !first.transmits {
+			continue
+		}
+		q, err := s.from.describe(ctx, first.name)
+		if err != nil {
+			note("the transmission queue "+first.name, err)
+		} else if err := s.fit(s.from, q); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // queueDanger says how a message on a local queue could affect another application.

@@ -49,7 +49,7 @@ func (s *session) newSender(ctx context.Context) (load.Sender, error) {
 }
 
 // openOutput returns a function that puts messages on the run's queue or topic. Outside syncpoint, it takes only one.
-func (s *session) openOutput(ctx context.Context, conn *mq.Conn) (func(context.Context, []mq.Message) error, error) {
+func (s *session) openOutput(ctx context.Context, conn *connection) (func(context.Context, []mq.Message) error, error) {
 	if s.topic != "" {
 		t, err := conn.OpenTopic(ctx, s.topic)
 		return func(ctx context.Context, batch []mq.Message) error {
@@ -86,17 +86,11 @@ func isEnding(err error) bool {
 }
 
 // backOut ends a unit of work that has failed.
-func backOut(ctx context.Context, conn *mq.Conn, cause error) {
+func backOut(ctx context.Context, conn *connection, cause error) {
 	_ = conn.Backout(ctx) // if it fails, the end of the connection does the same
 	if isEnding(cause) {
-		leave(ctx, conn)
+		conn.leaveIfQuiescing(ctx)
 	}
-}
-
-// leave disconnects from a queue manager that is ending, and reconnects. Package mq does that only in a call outside a unit of work
-// that the queue manager refuses, so leave opens a queue that does not exist.
-func leave(ctx context.Context, conn *mq.Conn) {
-	_, _ = conn.Open(ctx, "QMGRD.BENCH.RECONNECT", mq.InquireMode)
 }
 
 func isAny(err error, reasons ...mq.Reason) bool {

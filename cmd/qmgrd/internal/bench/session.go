@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/messaging"
 	"github.com/qmgrd/qmgrd/internal/client/load"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -43,8 +44,8 @@ type session struct {
 	correlID mq.ID // of every message
 	run      *load.Run
 
-	conns         []*mq.Conn // of the producers and consumers
-	controls      []*mq.Conn
+	conns         []*connection // of the producers and consumers
+	controls      []*connection
 	remove        func(context.Context) error // deletes the run's queue, subscription or remaining messages; nil if it has none
 	reconnections atomic.Int64
 }
@@ -147,10 +148,16 @@ func (s *session) execute(ctx, sending context.Context, abandon context.CancelCa
 		if sending.Err() != nil || cli.ReasonOf(err) != 0 {
 			return nil, err
 		}
-		for _, clue := range s.clues(sending) {
+		for _, clue := range s.search(sending).clues {
 			err = fmt.Errorf("%w\n%s: %s", err, clue.Stage, clue.Text)
 		}
 		return nil, cli.WithCode(cli.ExitRefused, err)
+	}
+	if s.topic != "" { // the probe has shown that the subscription is known, so a publication's route is known too
+		if err := s.fitTransmissionQueues(ctx); err != nil {
+			return nil, err
+		}
+		s.run.SetWindow(s.plan.Window)
 	}
 	before := s.from.sample(ctx)
 	background.Go(func() { s.showProgress(receiving) })
@@ -163,19 +170,17 @@ func (s *session) execute(ctx, sending context.Context, abandon context.CancelCa
 	}
 	r := s.newReport(before, after)
 	if r.Lost+r.Outstanding > 0 {
-		r.Clues = s.clues(ctx)
+		found := s.search(ctx)
+		r.Locate(found.waiting, !found.hasGap)
+		r.Clues = found.clues
 	}
 	return r, err
 }
 
 // leaveOnQuiesce keeps an idle connection from holding up the stop of its queue manager.
-func leaveOnQuiesce(ctx context.Context, conn *mq.Conn) {
+func leaveOnQuiesce(ctx context.Context, conn *connection) {
 	for load.Sleep(ctx, retryPause) {
-		select {
-		case <-conn.Quiescing():
-			leave(ctx, conn)
-		default:
-		}
+		conn.leaveIfQuiescing(ctx)
 	}
 }
 
@@ -217,7 +222,9 @@ func (s *session) openQueue(ctx context.Context) error {
 		return err
 	}
 	s.queue, s.ownQueue = q.Name(), q.Name() != name
-	s.receiveQueue = cmp.Or(s.receiveQueue, s.queue)
+	if s.receiveQueue == "" {
+		s.receiveQueue = s.nameAtReceiver(ctx)
+	}
 	if !s.ownQueue {
 		return q.Close(ctx)
 	}
@@ -234,7 +241,34 @@ func (s *session) openQueue(ctx context.Context) error {
 	if s.receiveQM != "" {
 		return fmt.Errorf("--receive cannot be combined with the model queue %s", name)
 	}
+	q = s.from.reopenIfPermanent(context.WithoutCancel(ctx), q)
 	return nil
+}
+
+// reopenIfPermanent exchanges the handle that has created a permanent dynamic queue for an ordinary one, if it can. After a
+// reconnection, the first would try to create the queue again, and qmgrd top would report that refusal.
+func (m *manager) reopenIfPermanent(ctx context.Context, created *mq.Queue) *mq.Queue {
+	q, err := m.control.Open(ctx, created.Name(), mq.InquireMode)
+	if err != nil {
+		return created
+	}
+	a, err := q.Inquire(ctx, mqi.MQIA_DEFINITION_TYPE)
+	if err != nil || a.Int(mqi.MQIA_DEFINITION_TYPE) != mqi.MQQDT_PERMANENT_DYNAMIC {
+		_ = q.Close(ctx) // if it fails, the connection has ended, and the next call says so
+		return created
+	}
+	_ = created.Close(ctx) // likewise
+	return q
+}
+
+// nameAtReceiver returns the RNAME if the run's queue is a remote queue of the receiver, and otherwise the queue's own name.
+func (s *session) nameAtReceiver(ctx context.Context) string {
+	if s.to != s.from && !s.ownQueue {
+		if q, err := s.from.describe(ctx, s.queue); err == nil && q.RName != "" && q.RQMName == s.to.name {
+			return q.RName
+		}
+	}
+	return s.queue
 }
 
 // cleanUp removes the run's objects and messages, and disconnects.
@@ -258,7 +292,7 @@ func (s *session) cleanUp() (err error) {
 }
 
 // disconnect ends connections in order if it can. Nothing is lost otherwise, because no unit of work is to be committed.
-func disconnect(ctx context.Context, conns []*mq.Conn) {
+func disconnect(ctx context.Context, conns []*connection) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	var all sync.WaitGroup
