@@ -25,12 +25,14 @@ type declarations struct {
 	liveCopy *executor.Scratch // opened when a command first needs it
 
 	definitions map[definitionKey]*definition // the last DEFINE of each object that has succeeded
+	rules       map[string][]rule             // by their profiles
 	mustExist   map[objectKey]bool            // queues whose only DEFINE has IGNSTATE(YES)
 }
 
 // runAsDeclarations is run for a trial on a new queue manager.
 func (t *trial) runAsDeclarations(ctx context.Context, scripts []Script, live map[objectKey]*objdef.Def) error {
-	d := &declarations{trial: t, live: live, definitions: map[definitionKey]*definition{}, mustExist: map[objectKey]bool{}}
+	d := &declarations{trial: t, live: live, definitions: map[definitionKey]*definition{}, mustExist: map[objectKey]bool{},
+		rules: map[string][]rule{}}
 	t.declarations = d
 	err := t.run(ctx, scripts)
 	t.declarations = nil
@@ -42,10 +44,12 @@ func (t *trial) runAsDeclarations(ctx context.Context, scripts []Script, live ma
 }
 
 func (d *declarations) try(ctx context.Context, c *attr.Command) executor.Outcome {
-	switch c.Verb {
-	case "DEFINE":
+	switch {
+	case c.Verb == "DEFINE":
 		return d.define(ctx, c)
-	case "MOVE":
+	case setsRule(c):
+		return d.setRule(ctx, c)
+	case c.Verb == "MOVE":
 		return d.move(ctx, c)
 	}
 	return d.retryOnLive(ctx, c, d.scratch.Try(ctx, c, d.id))
@@ -63,6 +67,9 @@ func (d *declarations) record(p executor.Tried, place Place) {
 		}
 		if p.Command.Verb == "DEFINE" && change.Key.Class == objdef.ClassOf(p.Command.Kind) && change.New != nil {
 			d.definitions[d.keyOf(p.Command)] = &definition{p.Command, place, change.New, d.scratch.Definition(templateKey(change.New))}
+		}
+		if c := p.Command; setsRule(c) && change.New != nil {
+			d.rules[c.Name] = append(d.rules[c.Name], rule{definition{command: c, place: place, result: change.New}, change.Key})
 		}
 	}
 }
@@ -126,7 +133,7 @@ type definition struct {
 	result, template *objdef.Def // template may be nil
 }
 
-// disagreement returns a keyword for which another DEFINE gives another value, or "".
+// disagreement returns a keyword for which another DEFINE or SET CHLAUTH gives another value, or "".
 func (first *definition) disagreement(c *attr.Command) string {
 	if c.Kind != first.command.Kind {
 		return "its type"
@@ -136,7 +143,7 @@ func (first *definition) disagreement(c *attr.Command) string {
 		inFirst, inSecond := first.command.Has(p.Key), c.Has(p.Key)
 		agrees := inFirst && inSecond && c.Peek(p.Key) == first.command.Peek(p.Key)
 		switch {
-		case agrees, p.Key == "REPLACE", p.Key == "NOREPLACE", p.Key == "IGNSTATE":
+		case agrees, p.Key == "REPLACE", p.Key == "NOREPLACE", p.Key == "IGNSTATE", p.Key == "ACTION":
 		case p.Key == "LIKE", inFirst && inSecond, !inSecond && c.Has("LIKE"):
 			return p.Key
 		case inSecond && !sameValue(p.Val, first.result.Get(p.Key)), inFirst && !sameValue(p.Val, base.Get(p.Key)):
