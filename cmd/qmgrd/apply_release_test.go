@@ -10,19 +10,17 @@ import (
 
 func TestApplyBetweenReleases(t *testing.T) {
 	testtier.Long(t)
-	r := newRemoteRigOf(t, testnet.Released(t, testnet.TenthRelease))
+	r := newRemoteRigOf(t, testnet.Released(t, testnet.PreviousRelease))
 	for _, qm := range []string{"QM1", "@ops"} {
-		for _, flag := range []string{"--restart", "--no-restart"} {
-			if got := r.run("qmgrd apply "+qm+" - "+flag, "DEFINE QLOCAL(A)\n"); got.code != 20 || !strings.Contains(got.stderr, flag) {
-				t.Errorf("%s %s: %v", qm, flag, got)
+		for _, flag := range []string{"", " --restart", " --no-restart"} {
+			out := r.must("qmgrd apply "+qm+" -"+flag, "DEFINE QLOCAL(A)\n")
+			_, undo, advertised := strings.Cut(strings.TrimSpace(out), " --undo ")
+			if !advertised {
+				t.Fatalf("%s%s: no undo in\n%s", qm, flag, out)
+			}
+			if undone := r.must("qmgrd changes "+qm+" --undo "+undo, ""); !strings.Contains(undone, "DELETE QLOCAL('A')") {
+				t.Errorf("%s%s: the undo prints\n%s", qm, flag, undone)
 			}
 		}
-		out := r.must("qmgrd apply "+qm+" -", "DEFINE QLOCAL(A)\n")
-		_, id, advertised := strings.Cut(strings.TrimSpace(out), " --undo ")
-		if got := r.run("qmgrd changes "+qm+" --undo "+id, ""); !advertised || got.code != 20 || !strings.Contains(got.stderr,
-			"leave out --run") {
-			t.Fatalf("after\n%s\nthe undo gives %v", out, got)
-		}
-		r.mqsc(r.must("qmgrd changes "+qm+" --undo "+strings.TrimSuffix(id, " --run"), ""))
 	}
 }

@@ -64,12 +64,18 @@ func (h accessHost) ConnectedUsers() map[string][]string {
 
 var neverWait = auth.WithWaitPolicy(context.Background(), func(func()) bool { return false })
 
-// lookupContext has the auth.WaitPolicy of the connection's calls.
+// lookupContext has the auth.WaitPolicy of the connection's calls. It is called during an MQI call.
 func (c *Conn) lookupContext() context.Context {
 	if c.has(cannotWaitForDirectory) {
 		return neverWait
 	}
-	return context.Background()
+	if c.lookups == nil {
+		c.lookups = auth.WithWaitPolicy(context.Background(), func(wait func()) bool {
+			c.waitOutsideGate(wait)
+			return true
+		})
+	}
+	return c.lookups
 }
 
 // checksTarget reports whether a put to another queue manager is checked against its target instead of the transmission queue.

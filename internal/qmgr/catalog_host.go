@@ -81,6 +81,9 @@ func (h catalogHost) Applied(o *Object, old, next *Def) {
 }
 
 func (h catalogHost) queueApplied(o *Object, old, next *Def) {
+	if old != nil && o.Queue == nil && !sameTarget(old, next) {
+		h.m.conns.rerouted(o)
+	}
 	switch {
 	case old == nil:
 	case o.Queue != nil && next == nil:
@@ -90,6 +93,12 @@ func (h catalogHost) queueApplied(o *Object, old, next *Def) {
 	case next != nil && next.Kind == "QALIAS" && next.Get("GET") == "DISABLED":
 		h.m.conns.inhibitGets(o)
 	}
+}
+
+// sameTarget reports whether a queue that is not local still exists, and has changed no attribute that an open handle prevents.
+func sameTarget(old, next *Def) bool {
+	return next != nil && old.Get("TARGET") == next.Get("TARGET") && old.Get("TARGTYPE") == next.Get("TARGTYPE") &&
+		old.Get("XMITQ") == next.Get("XMITQ")
 }
 
 func (h catalogHost) qmgrAltered(old, next *Def) {

@@ -25,8 +25,9 @@ type Connections struct {
 	quiescing  atomic.Bool // new applications are refused, and calls with FAIL_IF_QUIESCING fail
 	stopping   atomic.Bool // all connections are refused
 
-	clients atomic.Pointer[ClientHost]
-	puts    putgate.Gate
+	clients  atomic.Pointer[ClientHost]
+	puts     putgate.Gate
+	owedPuts putgate.Putter // see owedQueues.Begin
 }
 
 // connID is the unique part of a connection's identifier, which DISPLAY CONN shows as CONN.
@@ -190,10 +191,25 @@ func (cs *Connections) inhibitGets(o *Object) {
 }
 
 // OpenedVia counts the handles that were opened through an alias or a remote queue. An MQPUT1 in progress does not count, because it
-// ends with the definitions that it has resolved.
+// ends with the definitions that it has resolved. Nor does a handle that the queue manager opens again.
 func (cs *Connections) OpenedVia(name string) int {
 	isNamed := func(o *Object) bool { return o.Name == name && o.Queue == nil }
-	return len(cs.handles(func(h *handle) bool { return !h.forPut1 && slices.ContainsFunc(h.res.path, isNamed) }))
+	return len(cs.handles(func(h *handle) bool { return !h.forPut1 && !h.reopens() && slices.ContainsFunc(h.res.path, isNamed) }))
+}
+
+// reopens reports whether a channel or the intra-group queuing agent has opened the handle to deliver messages. These open the name again
+// after MQRC_OBJECT_CHANGED.
+func (h *handle) reopens() bool {
+	return h.conn.has(notAnApplication) && h.opts&openKinds == mqi.MQOO_OUTPUT
+}
+
+// rerouted makes the handles that OpenedVia leaves out resolve an alias or a remote queue again.
+func (cs *Connections) rerouted(o *Object) {
+	for _, h := range cs.handlesThrough(o) {
+		if h.reopens() {
+			h.changed.Store(true)
+		}
+	}
 }
 
 // SetClientHost sets what runs the instances of server-connection channels.

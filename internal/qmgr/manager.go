@@ -208,8 +208,14 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("loading the subscriptions of %s that lack retained values: %w", m.opt.Name, err)
 	}
+	debts, err := m.subs.ledger.Load()
+	if err != nil {
+		m.cancel()
+		return fmt.Errorf("loading the retained values that %s owes to new subscriptions: %w", m.opt.Name, err)
+	}
 	m.subs.restoreRetained()
 	m.subs.restoreBehind(markers)
+	m.subs.restoreOwed(debts)
 	return nil
 }
 
@@ -272,6 +278,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.subs.runSweeps)
 	m.wg.Go(m.subs.runExpiry)
 	m.wg.Go(func() { m.subs.catchUp.Run(m.ctx, m.opt.Clock) })
+	m.wg.Go(func() { m.subs.ledger.Run(m.ctx) })
 	if err := m.addSystemObjects(ctx); err != nil {
 		m.opt.Log.Error().Err(err).Msg("missing SYSTEM objects could not be created; the next start tries again")
 	}

@@ -57,6 +57,7 @@ func (p *putting) endPacing() {
 	p.paced = false
 	if w := p.to.queue.pace(p.c); w != nil {
 		invariants.Blocking("waiting for a getter")
+		p.c.leaveGate() // the message has arrived
 		<-w.over
 	}
 }

@@ -27,12 +27,7 @@ func (s *subState) HasEnded() bool                          { return s.gone.Load
 // catchUpQueues is Subscriptions as a catchup.Queues.
 type catchUpQueues struct{ subs *Subscriptions }
 
-func (q catchUpQueues) SpaceFor(b *catchup.Behind) int {
-	if m := q.subs.m; m.state.Load() != stateRunning || m.Alarm.Refuses(anyPut) || q.subs.RetainedReadable() != 0 {
-		return 0
-	}
-	return q.subs.spaceFor(b)
-}
+func (q catchUpQueues) SpaceFor(b *catchup.Behind) int { return q.subs.spaceFor(b) }
 
 func (q catchUpQueues) PutCurrentValues(s *pubsub.Sub, ready []missed.Ready) (done int, finish func()) {
 	u := &uow{latched: true} // a publisher that waits for these copies may hold a latch
@@ -73,19 +68,36 @@ func (subs *Subscriptions) trackPrepared(b *catchup.Behind, first uint64) {
 	}
 }
 
-// spaceFor returns how many current values the subscription's queue can take now. At least half of the queue stays free, so that
-// they take no space that live publications need.
-func (subs *Subscriptions) spaceFor(b *catchup.Behind) (space int) {
-	t, rc := subs.previewDestination(cfgOf(b.Sub), nil)
+// queueForValues returns the queue of a subscription if retained values can be sent to it now, and otherwise nil.
+func (subs *Subscriptions) queueForValues(s *pubsub.Sub) *Queue {
+	if m := subs.m; m.state.Load() != stateRunning || m.Alarm.Refuses(anyPut) || subs.RetainedReadable() != 0 {
+		return nil
+	}
+	t, rc := subs.previewDestination(cfgOf(s), nil)
 	if rc != 0 || t.res != nil && t.res.putInhibited() {
+		return nil
+	}
+	return t.q
+}
+
+// spaceForValues returns how many retained values the queue can take in the background. At least half of it stays free, so that they
+// take no space that live publications need. The caller holds the queue's lock.
+func (q *Queue) spaceForValues() int {
+	cfg := q.cfg.Load()
+	if q.refusal(cfg, cfg.maxBytes/2) != 0 {
 		return 0
 	}
-	q, cfg := t.q, t.q.cfg.Load()
+	return max(cfg.maxDepth/2, 1) - q.depthLocked()
+}
+
+// spaceFor returns how many current values the queue of a subscription that is behind can take now.
+func (subs *Subscriptions) spaceFor(b *catchup.Behind) (space int) {
+	q := subs.queueForValues(b.Sub)
+	if q == nil {
+		return 0
+	}
 	q.under(func() {
-		if q.refusal(cfg, cfg.maxBytes/2) != 0 {
-			return
-		}
-		space = max(cfg.maxDepth/2, 1) - q.depthLocked()
+		space = q.spaceForValues()
 		if space <= 0 || b.AllTracked {
 			return
 		}

@@ -44,8 +44,7 @@ func (c *copier) trackFate(s *pubsub.Sub, p *publication, tracked *missed.Copy, 
 	}
 	lost := result == copyDiscarded || result == copyDeadLettered
 	mayFitLater := refusal == 0 || mover.Classify(refusal) != mover.Refused
-	setsValue := p.retained || p.clears || p.opts&mqi.MQPMO_RETAIN != 0
-	concerned := setsValue && getsRetained(s) && c.tracksCopies()
+	concerned := p.setsValue() && getsRetained(s) && c.tracksCopies()
 	if concerned && result == copyDeadLettered {
 		c.m.subs.catchUp.KeepLaterClears(c.writingTx())
 	}

@@ -29,10 +29,21 @@ type RouteRequest struct {
 	Unknown     bool   // no local definition covers the target, though DEFXMITQ may have given Local
 	// Channel and Partner are from the caller's ConnectOptions.
 	Channel, Partner string
-	MayWait          bool  // Resolve may block until its context ends
+	MayWait          bool  // Resolve may block in Await, until its context ends
 	Route            Route // from an earlier router, or nil
 	// Explain is set for a dry run. The router and its Route then change nothing, and pass it the reasons for their choices.
 	Explain func(line string)
+
+	conn *Conn // nil for the queue manager's own puts
+}
+
+// Await runs a wait for another queue manager or connection. A pause of all puts can begin meanwhile; the name is then resolved again.
+func (req *RouteRequest) Await(wait func()) {
+	if req.conn == nil {
+		wait()
+		return
+	}
+	req.conn.waitOutsideGate(wait)
 }
 
 // Route decides where the messages of one handle go. One goroutine uses it at a time.
@@ -99,6 +110,7 @@ func (m *Manager) resolveRouted(ctx context.Context, c *Conn, dry *DryRun, qmNam
 		req.Local = Hop{Queue: local.base.Name, Remote: local.remote, QName: local.qName, QMgrName: local.qmName}
 	}
 	if c != nil {
+		req.conn = c
 		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, !c.has(cannotWaitForRoute) || c.opt.Channel != ""
 	}
 	if dry != nil {

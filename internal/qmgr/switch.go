@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"context"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -11,7 +12,7 @@ import (
 // A switch changes topic objects and subscriptions in one transaction. Puts pause from just before the topic tree changes until the
 // transaction is durable, or has been taken back. So each publication meets the old definitions or the new ones, and a switch that fails
 // or is killed has routed no publication. The queue manager's own messages, and a commit by RESOLVE INDOUBT, do not pause; for them, the
-// subscriptions trade places under one lock of the tree.
+// subscriptions trade places under one lock of the tree. Retained publications follow after the pause; see switch_retained.go.
 
 // Replacement is what a switch does to one topic object or subscription.
 type Replacement struct {
@@ -38,6 +39,9 @@ func KeepsQueue(old, next *Def) bool {
 type switching struct {
 	*creation
 	topics, altered, leaving, coming []*Replacement
+
+	succession   *succession
+	predecessors []predecessor
 }
 
 // Switch adds replacements to a change, and begins the pause, which the change ends. The caller has claimed the strings of new topic
@@ -56,6 +60,7 @@ func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *pu
 			return r, subError(r.Def.Name, pubsubRC(err), err)
 		}
 	}
+	change.OnCommit(w.endOldDebts)
 	change.OnCommit(pause.End) // the later steps of the commit do not affect where a publication goes
 	for _, r := range w.leaving {
 		if r.Def == nil {
@@ -68,7 +73,7 @@ func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *pu
 			return r, err
 		}
 	}
-	before := subs.predecessorsOf(w.leaving)
+	w.succession, w.predecessors = subs.describeSuccession(w.leaving, entries)
 	if len(w.topics) == 0 { // then it need not prolong the pause
 		if refused, err = w.admit(ctx, entries); err != nil {
 			return refused, err
@@ -87,7 +92,14 @@ func (subs *Subscriptions) Switch(ctx context.Context, change *Change, pause *pu
 			return refused, err
 		}
 	}
-	return w.exchange(entries, before)
+	return w.exchange(entries)
+}
+
+// endOldDebts stops the delivery of retained publications to the subscriptions that have left.
+func (w *switching) endOldDebts() {
+	for _, old := range w.predecessors {
+		old.state.debt.Load().End()
+	}
 }
 
 func (w *switching) sort(list []*Replacement) {
@@ -177,9 +189,6 @@ func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
 		return nil, subError(d.Name, pubsubRC(err), err)
 	}
 	s.By = addedBy(nil, s)
-	if getsRetained(s) {
-		s.Owner.(*subState).start.Store(newSubStart(nil))
-	}
 	w.number(s, d)
 	w.change.Create(r.Object, d)
 	return s, nil
@@ -218,16 +227,16 @@ func (w *switching) admit(ctx context.Context, entries []*pubsub.Sub) (*Replacem
 	return nil, nil
 }
 
-// exchange replaces the subscriptions in the tree, and gives the new ones their retained publications.
-func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Replacement, error) {
-	subs := w.subs
+// exchange replaces the subscriptions in the tree, and records which retained publications the new ones are owed.
+func (w *switching) exchange(entries []*pubsub.Sub) (*Replacement, error) {
+	subs, last := w.subs, w.succession
 	var old []*pubsub.Sub
 	for _, r := range w.leaving {
 		if s := r.Object.sub.Load(); s != nil { // otherwise the start could not load it
 			old = append(old, s)
 		}
 	}
-	before.findBehind()
+	missed := subs.findBehind(w.predecessors)
 	var refused int
 	var overtaken bool
 	upTo, err := subs.retain.Subscribe(func(newest uint64) (_ uint64, err error) {
@@ -235,20 +244,18 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 		for i := 0; overtaken && i < len(entries); i++ {
 			w.number(entries[i], w.coming[i].Def)
 		}
-		before.after, before.upTo = newest, youngestOf(entries)
-		subs.lastSwitch.Store(before)
+		last.after, last.upTo = newest, youngestOf(entries)
+		subs.lastSwitch.Store(last)
 		refused, err = subs.tree.Exchange(old, entries)
-		return before.upTo, err
+		return last.upTo, err
 	})
 	if err != nil {
 		return w.coming[refused], subError(w.coming[refused].Def.Name, pubsubRC(err), err)
 	}
 	replaced := make([]*pubsub.Sub, len(entries))
 	for i, r := range w.coming {
-		startOf(entries[i]).entered(upTo)
 		replaced[i] = r.Object.sub.Swap(entries[i])
 	}
-	w.endStartWithChange(entries...)
 	w.change.OnAbort(func() {
 		subs.tree.Revert(old, entries)
 		for i, r := range w.coming {
@@ -264,13 +271,31 @@ func (w *switching) exchange(entries []*pubsub.Sub, before *predecessors) (*Repl
 		if overtaken {
 			w.change.Amend(r.Object, r.Def)
 		}
-		before.passOnMissed(entries[i])
-		if err := w.complete(r.Object, r.Def, nil, upTo); err != nil {
+		s := entries[i]
+		subs.passOnMissed(missed, s)
+		subs.recordSubscription(nil, s)
+		if rc := subs.announce(&w.work, s); rc != 0 {
 			w.announceRest(entries[i+1:])
-			return r, err
+			return r, subError(r.Def.Name, rc, ErrNotPropagated)
+		}
+		if getsRetained(s) {
+			subs.m.sendSystemRetained(&w.work, s)
 		}
 	}
+	w.joinWork()
+	w.recordDebts(entries, upTo)
 	return nil, nil
+}
+
+// recordDebts stores the record of the switch with it, unless no retained publication can be owed.
+func (w *switching) recordDebts(entries []*pubsub.Sub, upTo uint64) {
+	subs, record := w.subs, w.succession.record
+	if !slices.ContainsFunc(entries, getsRetained) || subs.retain.Pending() == 0 && subs.tree.RetainedCount() == 0 {
+		w.change.OnCommit(record.EndDebts)
+		return
+	}
+	record.Store(&w.change.Tx, upTo, w.succession.upTo)
+	w.change.OnCommit(func() { subs.ledger.Add(record) })
 }
 
 // announceRest reports the subscriptions that a failed switch has not reached, because the abort withdraws each of them.

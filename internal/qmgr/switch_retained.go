@@ -2,116 +2,118 @@ package qmgr
 
 import (
 	"cmp"
-	"math"
-	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/owed"
 )
 
-// A switch sends a destination only the retained publications that its old subscriptions did not match. If those were behind, the new
-// ones catch up in their place.
+// A switch sends no retained publication itself. It stores a record from which package owed finds, after the pause, those that a
+// destination's old subscriptions did not match. If the old ones were behind, the new ones catch up in their place.
 
-// predecessors describes the subscriptions that a switch has removed. It is kept until the next switch, for the retained publications
+// succession describes the subscriptions that a switch has removed. It is kept until the next switch, for the retained publications
 // that were put before the switch and are committed after it.
-type predecessors struct {
+type succession struct {
 	subs        *Subscriptions
-	tree        *pubsub.Tree // has a *predecessor for each, and the topic objects with WILDCARD(BLOCK) of that time
-	after, upTo uint64       // the range of subState.born among the new subscriptions
-
-	unchecked []*predecessor
-	behind    map[queueName][]*predecessor
+	record      *owed.Record
+	after, upTo uint64 // the range of subState.born among the new subscriptions
 }
 
-type queueName struct{ queue, qmgr string }
-
+// predecessor is a subscription that is about to leave.
 type predecessor struct {
-	to        queueName
-	correl    mqi.ID
-	anyCorrel bool // its DESTCORL was generated, and ends with it, so a successor has another
-	localOnly bool
-	born      uint64
-
-	state       *subState // nil after findBehind
-	firstMissed uint64    // 0 unless it was behind
+	*owed.Predecessor
+	state *subState
 }
 
-func (subs *Subscriptions) queueOf(s *pubsub.Sub) queueName {
+func (subs *Subscriptions) recipientOf(s *pubsub.Sub) owed.Recipient {
 	cfg := cfgOf(s)
-	return queueName{cfg.dest, cmp.Or(cfg.destQMgr, subs.m.opt.Name)}
+	return owed.Recipient{Queue: cfg.dest, QMgr: cmp.Or(cfg.destQMgr, subs.m.opt.Name), Correl: cfg.correl, Generated: hasGeneratedCorrel(s)}
 }
 
 func hasGeneratedCorrel(s *pubsub.Sub) bool { return cfgOf(s).correl == s.ID }
 
-// predecessorsOf describes the subscriptions that are about to leave. It must be called before the topic objects change.
-func (subs *Subscriptions) predecessorsOf(leaving []*Replacement) *predecessors {
-	before := &predecessors{subs: subs, tree: pubsub.New(pubsub.Options{Clock: subs.m.opt.Clock}), behind: map[queueName][]*predecessor{}}
-	var blocks []pubsub.Topic
-	for _, topic := range subs.tree.TopicsWith(pubsub.WILDCARD, "BLOCK") {
-		blocks = append(blocks, pubsub.Topic{Name: topic, TopicStr: topic, Attrs: pubsub.Attrs{pubsub.WILDCARD: "BLOCK"}})
-	}
-	before.tree.ReplaceTopics(nil, blocks)
+// describeSuccession builds the record of a switch. It must be called before the topic objects change. A managed queue that the switch
+// creates has no name yet, which changes nothing, because no predecessor had it.
+func (subs *Subscriptions) describeSuccession(leaving []*Replacement, entries []*pubsub.Sub) (*succession, []predecessor) {
+	record := owed.NewRecord(subs.serial.Add(1), subs.tree.TopicsWith(pubsub.WILDCARD, "BLOCK"))
+	var list []predecessor
 	for _, r := range leaving {
 		s := r.Object.sub.Load()
 		if s == nil || !getsRetained(s) {
 			continue
 		}
-		state := s.Owner.(*subState)
-		old := &predecessor{to: subs.queueOf(s), correl: cfgOf(s).correl, anyCorrel: r.Def == nil && hasGeneratedCorrel(s),
-			localOnly: s.Scope == "QMGR", born: state.born, state: state}
-		before.unchecked = append(before.unchecked, old)
-		// It cannot fail: the topic string is valid, and this tree has no limits.
-		_ = before.tree.Subscribe(&pubsub.Sub{Topic: s.Topic, Scheme: s.Scheme, Selector: s.Selector, Owner: old})
+		state, to := s.Owner.(*subState), subs.recipientOf(s)
+		if to.Generated = to.Generated && r.Def == nil; to.Generated { // otherwise its successor keeps the DESTCORL
+			clear(to.Correl[:])
+		}
+		old := &owed.Predecessor{To: to, Topic: s.Topic, Scheme: s.Scheme, Selector: s.Selector, LocalOnly: s.Scope == "QMGR", Born: state.born}
+		record.AddPredecessor(old, s.Filter(), state.debt.Load())
+		list = append(list, predecessor{old, state})
 	}
-	return before
+	for _, s := range entries {
+		if getsRetained(s) {
+			record.AddSuccessor(s, subs.recipientOf(s))
+		}
+	}
+	record.Describe()
+	return &succession{subs: subs, record: record}, list
 }
 
-// findBehind records which predecessors may lack a retained value. It needs the pause, so that none falls behind afterwards.
-func (before *predecessors) findBehind() {
-	for _, old := range before.unchecked {
+// findBehind marks the predecessors that may lack a retained value. It needs the pause, so that none falls behind afterwards.
+func (subs *Subscriptions) findBehind(list []predecessor) owed.FirstMissed {
+	missed := owed.FirstMissed{}
+	for _, old := range list {
 		if b := old.state.behind.Load(); b != nil {
 			first, _ := b.First()
-			old.firstMissed = max(1, min(first, before.subs.retain.Last()+1))
-			before.behind[old.to] = append(before.behind[old.to], old)
+			old.Behind = true
+			missed.Add(old.Predecessor, max(1, min(first, subs.retain.Last()+1)))
 		}
-		old.state = nil
 	}
-	before.unchecked = nil
-}
-
-// isSucceededBy reports whether a new subscription has the same recipient.
-func (old *predecessor) isSucceededBy(s *pubsub.Sub, to queueName) bool {
-	return old.to == to && (old.correl == cfgOf(s).correl || old.anyCorrel && hasGeneratedCorrel(s))
+	return missed
 }
 
 // passOnMissed puts a new subscription behind if one of its predecessors was.
-func (before *predecessors) passOnMissed(s *pubsub.Sub) {
-	subs, first := before.subs, uint64(math.MaxUint64)
-	to := subs.queueOf(s)
-	for _, old := range before.behind[to] {
-		if old.isSucceededBy(s, to) {
-			first = min(first, old.firstMissed)
-		}
+func (subs *Subscriptions) passOnMissed(missed owed.FirstMissed, s *pubsub.Sub) {
+	if len(missed) == 0 || !getsRetained(s) {
+		return
 	}
-	if first != math.MaxUint64 && getsRetained(s) {
+	if first, found := missed.Of(subs.recipientOf(s)); found {
 		subs.catchUp.PutBehindFrom(s, first)
 	}
 }
 
-// inherited reports whether a subscription needs no copy of a retained publication, because a switch has created it in place of one
-// that matched. uncommitted is the publication's change if it is still to be committed, and otherwise nil.
-func (subs *Subscriptions) inherited(s *pubsub.Sub, p *publication, uncommitted *retain.Change) bool {
-	before, born := subs.lastSwitch.Load(), s.Owner.(*subState).born
-	if before == nil || born <= before.after || born > before.upTo {
+// takenBy reports whether a predecessor's scope and selector accept the publication.
+func (p *publication) takenBy(old *owed.Predecessor) bool {
+	fromPeer := p.arrival != nil || p.head.Deliver&retain.FromPeer != 0
+	return !(old.LocalOnly && fromPeer) && p.selected(old.Selector)
+}
+
+// inherited reports whether a subscription needs no late copy of a retained publication that is being committed, because a switch has
+// created it in place of one that got a copy at the put.
+func (subs *Subscriptions) inherited(s *pubsub.Sub, p *publication, c *retain.Change) bool {
+	last, born := subs.lastSwitch.Load(), s.Owner.(*subState).born
+	if last == nil || born <= last.after || born > last.upTo {
 		return false
 	}
-	to, fromPeer := subs.queueOf(s), p.arrival != nil || p.head.Deliver&retain.FromPeer != 0
-	return slices.ContainsFunc(before.tree.Candidates(nil, p.topic, p.selectable), func(match *pubsub.Sub) bool {
-		old := match.Owner.(*predecessor)
-		if uncommitted != nil && (old.born > uncommitted.Seen || old.firstMissed != 0) { // its copy was not made, or may have been refused
-			return false
-		}
-		return old.isSucceededBy(s, to) && !(old.localOnly && fromPeer) && p.selected(match.Selector)
+	to := subs.recipientOf(s)
+	gotCopy := last.record.AnyMatched(to, p.topic, func(old *owed.Predecessor) bool {
+		return old.Born <= c.Seen && !old.Behind && p.takenBy(old) // otherwise its copy was not made, or may have been refused
 	})
+	return gotCopy && !last.mayHaveSentCurrent(s, to, p.topic)
+}
+
+// mayHaveSentCurrent reports whether the switch has owed a subscription the value that a topic still has. That copy would be after the
+// predecessor's uncommitted one on the queue, and pass for the newer.
+func (last *succession) mayHaveSentCurrent(s *pubsub.Sub, to owed.Recipient, topic string) bool {
+	at, found := last.subs.tree.Retained(topic)
+	if !found {
+		return false
+	}
+	var value retain.Message
+	err := last.subs.retain.ReadCurrent(&at, &value)
+	if err != nil || !value.Found {
+		return err != nil
+	}
+	p := last.subs.retainedValue(at, &value)
+	return p.selected(s.Selector) && !last.record.Had(to, at, p.takenBy)
 }

@@ -22,6 +22,7 @@ func (r *rig) switchSub(name, topic string, kv ...string) {
 	_, err = r.m.subs.Switch(bg, change, r.m.NewPause(), []*Replacement{{Object: objects[0], Def: d, Anew: true, Topic: topic}})
 	wantRC(r.t, err, 0)
 	wantRC(r.t, change.Commit(bg), 0)
+	r.awaitOwed()
 }
 
 func TestSwitchBetweenAPutAndItsCommit(t *testing.T) {

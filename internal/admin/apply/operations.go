@@ -31,14 +31,20 @@ func (p *planner) operate() {
 		}
 		seen[text] = true
 	}
+	p.startNew()
 }
 
 // isRunning is for listeners and services.
-func (p *planner) isRunning(k qmgr.Key) (running bool) {
-	if o := p.manager.Lookup(k.Class, k.Name); o != nil && (k.Class == objdef.ClassListener || k.Class == objdef.ClassService) {
+func (s *Service) isRunning(k qmgr.Key) (running bool) {
+	if o := s.manager.Lookup(k.Class, k.Name); o != nil && (k.Class == objdef.ClassListener || k.Class == objdef.ClassService) {
 		_, running = o.RunStatus()
 	}
 	return running
+}
+
+// isStopped reports whether a listener or service should run, and does not.
+func (s *Service) isStopped(k qmgr.Key) bool {
+	return startsWithQueueManager((&unapplied.Catalog{Live: s.manager}).Definition(k)) && !s.isRunning(k)
 }
 
 // staysRunning reports whether an object runs until it is stopped, so that its state tells whether it needs a START.

@@ -40,6 +40,8 @@ type Unapplied struct {
 	unapplied.Item
 	// InFiles says that the files define the value that is not in effect. It is false for open instances.
 	InFiles bool `json:"inFiles"`
+
+	stopped bool // it is a listener or service that does not run; see startNew
 }
 
 func (r *Report) unappliedItems() (items []unapplied.Item) {

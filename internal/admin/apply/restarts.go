@@ -175,22 +175,29 @@ func (p *planner) putIntoEffect() {
 			}
 			item.Remedy = "the restart is refused: " + refusal
 		}
-		p.notInEffect = append(p.notInEffect, Unapplied{item, covered})
+		p.notInEffect = append(p.notInEffect, Unapplied{Item: item, InFiles: covered})
 	}
 }
 
-// addRestart adds the step that puts an item into effect, or returns why it would fail. A lack of authority for that does not
-// stop the rest of the plan.
+// addRestart adds the step that puts an item into effect, or returns why it would fail.
 func (p *planner) addRestart(item unapplied.Item, place diff.Place) (refusal string) {
 	commands := item.Restart()
-	c, syntax := mqsc.ParseCommand(commands[len(commands)-1])
+	last := commands[len(commands)-1]
+	return p.addIfAllowed(&step{text: strings.Join(commands, "; "), place: place, restarts: strings.HasPrefix(last, "START")}, last)
+}
+
+// addIfAllowed adds a step that runs a command, or returns why that would fail. A lack of authority for it does not stop the rest of
+// the plan.
+func (p *planner) addIfAllowed(s *step, command string) (refusal string) {
+	c, syntax := mqsc.ParseCommand(command)
 	if syntax != nil {
 		return syntax.Error()
 	}
 	if reply := p.scratch.Try(p.ctx, c, p.id).Reply; reply.Failed() {
 		return strings.Join(diff.Problems(reply), " ")
 	}
-	p.steps = append(p.steps, &step{text: strings.Join(commands, "; "), command: c, place: place, restarts: c.Verb == "START"})
+	s.command = c
+	p.steps = append(p.steps, s)
 	return ""
 }
 
@@ -203,10 +210,13 @@ func (s *step) context(ctx context.Context) context.Context {
 }
 
 // updateNotInEffect replaces the prediction with the state after a run, or after a refusal.
-func (r *Report) updateNotInEffect(now []unapplied.Item) {
+func (r *Report) updateNotInEffect(now []unapplied.Item, isStopped func(qmgr.Key) bool) {
 	predicted := map[string]Unapplied{}
 	for _, item := range r.NotInEffect {
 		predicted[item.Text] = item
+		if item.stopped && isStopped(item.Key()) {
+			now = append(now, item.Item)
+		}
 	}
 	r.NotInEffect = []Unapplied{}
 	for _, item := range now {

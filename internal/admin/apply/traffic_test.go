@@ -51,14 +51,17 @@ func TestChangeUnderTrafficInAGroup(t *testing.T) {
 	tr.mustHold(testnet.Rounds(t, 4, 30))
 }
 
-// This shows that the test can fail: that release ran the commands for subscriptions and topic objects one by one.
-func TestTrafficFindsTheLossesOfRelease0_10(t *testing.T) {
+// This shows that the test can fail: runmqsc runs the commands for subscriptions and topic objects one by one.
+func TestTrafficFindsTheLossesOfAPlanWithoutASwitch(t *testing.T) {
 	testtier.Long(t)
-	tr := newTrafficRig(t, testnet.Start(t, "QM1", testnet.Options{Release: testnet.TenthRelease}))
-	tr.byString = true
+	tr := newTrafficRig(t, start(t))
 	for seed := range 100 {
 		tr.prepare(uint64(seed))
-		faults := tr.under(func() { tr.n.Apply(tr.script(&tr.next), apply.Run, true) })
+		plan := tr.n.Apply(tr.script(&tr.next), apply.DryRun, true)
+		if plan.NotForRunmqsc {
+			continue
+		}
+		faults := tr.under(func() { _, _ = tr.n.TryMQSC(plan.Script()) }) // a command may find its queue in use
 		if i := slices.IndexFunc(faults, func(fault string) bool { return strings.Contains(fault, "arrived 0 times") }); i >= 0 {
 			t.Logf("seed %d: %s", seed, faults[i])
 			return
@@ -73,7 +76,6 @@ type trafficRig struct {
 	n, parent *testnet.Node
 	base      string
 	shared    bool // see routing
-	byString  bool // no subscription has a TOPICOBJ, which 0.10.0 could not always replace
 
 	random    *rand.Rand
 	old, next routing
@@ -147,11 +149,6 @@ func (tr *trafficRig) prepare(seed uint64) {
 	tr.random = rand.New(rand.NewPCG(seed, 0))
 	tr.old = randomRouting(tr.random, tr.shared)
 	tr.next = tr.old.changed(tr.random)
-	for i := range tr.old.subs {
-		if tr.byString {
-			tr.old.subs[i].byObject, tr.next.subs[i].byObject = false, false
-		}
-	}
 	tr.n.MQSC("CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)")
 	mustApply(tr.t, tr.n, tr.script(&tr.old), true)
 	proxies := []string{"TOPICSTR(end)"}

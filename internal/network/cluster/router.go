@@ -30,8 +30,8 @@ func (s *Service) Resolve(ctx context.Context, req qmgr.RouteRequest) (qmgr.Rout
 		return nil, 0
 	}
 	v := s.view.Load()
-	if req.MayWait {
-		v = s.current()
+	if req.MayWait && v.changes != s.changes.Load() {
+		v = s.awaitCurrent(&req)
 	}
 	if len(v.members) == 0 {
 		return nil, 0
@@ -46,6 +46,12 @@ func (s *Service) Resolve(ctx context.Context, req qmgr.RouteRequest) (qmgr.Rout
 		return s.openUnknown(ctx, &req)
 	}
 	return route, rc
+}
+
+// awaitCurrent returns the view with all local changes. The repository's update may itself wait for the end of a pause of all puts.
+func (s *Service) awaitCurrent(req *qmgr.RouteRequest) (v *view) {
+	req.Await(func() { v = s.current() })
+	return v
 }
 
 // isLocalInstance reports whether the request is for output to a clustered local queue, with no queue manager named.
@@ -159,7 +165,7 @@ func (s *Service) openUnknown(ctx context.Context, req *qmgr.RouteRequest) (qmgr
 		return nil, 0
 	}
 	if req.Explain == nil && !s.misses.has(name, s.now()) { // a dry run sends no query
-		s.catchUp(ctx)
+		req.Await(func() { s.catchUp(ctx) })
 		s.misses.add(name, s.now().Add(missMemory))
 	}
 	route, rc := s.open(req)

@@ -5,6 +5,7 @@ package missed
 import (
 	"hash/crc32"
 	"math"
+	"strings"
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
@@ -199,23 +200,49 @@ type Ready struct {
 
 // Send passes up to n ready topics to send, unless there are none. send returns how many of them, from the first on, need nothing more.
 // Send returns that number too.
-func (t *Topics) Send(n int, send func([]Ready) int) int {
-	t.sending.Lock()
-	defer t.sending.Unlock()
-	ready := t.ready(n)
+func (t *Topics) Send(n int, send func([]Ready) int) (sent int) {
+	ready, release := t.Hold(n)
+	defer func() { release(sent) }()
 	if len(ready) == 0 {
 		return 0
 	}
-	sent := send(ready)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, r := range ready[:sent] {
-		if e := t.topics[r.Topic]; e != nil {
-			t.setDue(r.Topic, e, false, nil)
-			t.prune(r.Topic, e)
+	return send(ready)
+}
+
+// Hold returns up to n ready topics, and lets no copy begin until the caller calls release. That takes how many of the topics, from the
+// first on, need nothing more. The caller may reorder them.
+func (t *Topics) Hold(n int) (ready []Ready, release func(sent int)) {
+	t.sending.Lock()
+	ready = t.ready(n)
+	return ready, func(sent int) {
+		defer t.sending.Unlock()
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for _, r := range ready[:sent] {
+			if e := t.topics[r.Topic]; e != nil {
+				t.setDue(r.Topic, e, false, nil)
+				t.prune(r.Topic, e)
+			}
 		}
 	}
-	return sent
+}
+
+// ByTopic compares the topic strings.
+func ByTopic(a, b Ready) int { return strings.Compare(a.Topic, b.Topic) }
+
+// Count returns how many topics are due, and how many of those are ready.
+func (t *Topics) Count() (due, ready int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.topics {
+		if e.due {
+			due++
+		}
+		if e.inFlight == 0 {
+			ready++
+		}
+	}
+	return due, ready
 }
 
 func (t *Topics) ready(n int) (list []Ready) {
