@@ -83,6 +83,12 @@ func (s State) Carries(neighbor string, epoch Epoch) bool {
 	return !s.isParent(neighbor) || s.Owner(epoch) == neighbor
 }
 
+// OwnerIsInDoubt reports whether a parent has taken over since an epoch without a confirmed route. The publications of that epoch may
+// then never cross the relation to its owner.
+func (s State) OwnerIsInDoubt(epoch Epoch) bool {
+	return slices.ContainsFunc(s.Owners[s.ownerIndex(epoch)+1:], func(o Owner) bool { return !o.Confirmed })
+}
+
 // Admission says what to do with a received publication.
 type Admission int
 
