@@ -115,7 +115,10 @@ func (n *node) start(scripts ...string) {
 	}
 	ready := make(chan *qmgr.Manager)
 	machine := daemon.Simulation{Listener: must(p.host.Listen(fmt.Sprint(n.ip, ":", n.port()))), Dial: p.host.Dial, Clock: n,
-		Store: p.disk.configure, Ready: func(m *qmgr.Manager) { ready <- m }}
+		Store: p.disk.configure, Ready: func(m *qmgr.Manager) {
+			n.observePublications(m)
+			ready <- m
+		}}
 	go func() {
 		err := daemon.Simulate(background, o, machine)
 		machine.Listener.Close()

@@ -1,10 +1,5 @@
 package sim
 
-import (
-	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
-)
-
 const (
 	changePSMode  = "change PSMODE"
 	clearTopic    = "clear a retained publication"
@@ -37,17 +32,7 @@ var topicOperations = []operation{
 }
 
 func (a action) subscribe() {
-	p := a.node.process.Load()
-	p.connect(func(c *qmgr.Conn) {
-		sd := mqi.DefaultSD()
-		sd.Options, sd.ObjectString = mqi.MQSO_CREATE|mqi.MQSO_MANAGED, pick(a.rand, "t/unwatched/#", "t/unwatched/#", "t/optional")
-		_, _, err := c.Subscribe(background, &sd, 0)
-		if err == nil {
-			a.w.tell("%s: an application subscribes to %s", a.node, sd.ObjectString)
-			p.sleep(a.lasts)
-			a.w.tell("%s: its subscription to %s ends", a.node, sd.ObjectString)
-		}
-	})
+	a.node.glance(pick(a.rand, unwatchedTopics, unwatchedTopics, "t/optional"), a.lasts)
 }
 
 func (a action) clear() {

@@ -14,7 +14,8 @@ const stepsPerPlan = 40
 // plan is a history before it runs. Any of its steps and bursts can be left out.
 type plan struct {
 	shape
-	steps []step
+	steps    []step
+	lastLeak *leak // if not nil, the history ends with checkHistoryIsFree
 }
 
 // shape is the network at the start. Its queue managers are A, B and so on.
@@ -50,6 +51,8 @@ type step struct {
 	lasts     time.Duration // until its repair
 	pause     time.Duration // until the next step
 	settle    bool          // the next step waits for all repairs and messages
+	leak      *leak         // optional, like glance
+	glance    *glance
 }
 
 // burst is what one application sends.
@@ -106,6 +109,7 @@ func generate(seed uint64) plan {
 	if r.IntN(8) == 0 { // other operations rarely lose a control message
 		p.steps = append(p.steps, step{operation: lostControlDrill, node: r.IntN(len(p.nodes))})
 	}
+	p.addLeaks(seed)
 	return p
 }
 

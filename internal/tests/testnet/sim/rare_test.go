@@ -17,6 +17,7 @@ const (
 	triggeredBy         = "a consumer was started by the trigger type "
 	systemQueueDeleted  = "a system queue was deleted"
 	addressChanged      = "a queue manager got a new address"
+	recordsLeftOut      = "a replay left out records that its receiver had been sent"
 	directTopicMoved    = "a direct topic moved to another member"
 
 	restoredWithHold      = "a restore had the hold on"
@@ -50,7 +51,7 @@ func rareStates() []string {
 	seen := []string{callCutByCrash, refusedForSpace, deadLetterRetried, aggregationTimedOut, startedInDoubt, punctualAfterRehost,
 		timeoutJudged, triggeredBy + "FIRST", triggeredBy + "EVERY", triggeredBy + "DEPTH", systemQueueDeleted, addressChanged,
 		directTopicMoved, restoredWithHold, restoredWithoutHold, heldAfterJoin, heldAfterMemberJoined, waitedForRoom, roomMade,
-		guessDismissed, movedToNewMember}
+		guessDismissed, movedToNewMember, recordsLeftOut}
 	return append(seen, slices.Sorted(maps.Keys(loggedStates))...)
 }
 

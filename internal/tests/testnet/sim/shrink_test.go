@@ -12,7 +12,7 @@ const maxShrinkRuns = 150
 func shrink(p plan, fails func(plan) bool) plan {
 	runs := 0
 	try := func(change func(steps []step) []step) {
-		candidate := plan{p.shape, change(slices.Clone(p.steps))}
+		candidate := plan{p.shape, change(slices.Clone(p.steps)), p.lastLeak}
 		runs++
 		if runs <= maxShrinkRuns && fails(candidate) {
 			p = candidate

@@ -296,7 +296,7 @@ func TestDrills(t *testing.T) {
 				if choice == 20 {
 					t.Fatalf("the drill never shows %q", drill.want)
 				}
-				w := plan{drill.shape, []step{{operation: drill.name, node: choice, seed: uint64(choice)}}}.run(t)
+				w := plan{shape: drill.shape, steps: []step{{operation: drill.name, node: choice, seed: uint64(choice)}}}.run(t)
 				shown := fmt.Sprint(w.mustPass(t, nil), w.reached)
 				drill.want = slices.DeleteFunc(drill.want, func(text string) bool { return strings.Contains(shown, text) })
 			}

@@ -28,6 +28,8 @@ type world struct {
 	pending sync.WaitGroup // bursts and operations
 	active  atomic.Int32   // how many they are
 
+	lastLeak *leak // see plan
+
 	mu           sync.Mutex
 	journal      []entry
 	telling      bool // false during the start and the end, which are the same in every history
@@ -39,6 +41,7 @@ type world struct {
 	violations   []violation
 	reached      map[string]int       // rare states
 	firstRetry   map[string]time.Time // of each dead letter since the repairs
+	carried      map[string]int       // the publications on each link, while they are counted
 }
 
 // entry is a line of the journal.
@@ -81,6 +84,7 @@ func (p plan) run(t *testing.T) *world {
 		if slices.ContainsFunc(w.nodes, isOutside) {
 			w.operate(step{operation: newMemberDrill, seed: p.openingSeed})
 		}
+		w.lastLeak = p.lastLeak
 		for _, s := range p.steps {
 			w.step(s)
 		}
@@ -90,6 +94,12 @@ func (p plan) run(t *testing.T) *world {
 func (w *world) step(s step) {
 	for _, b := range s.bursts {
 		w.spawn(func() { w.send(b) })
+	}
+	if s.leak != nil {
+		w.spawn(func() { s.leak.run(w) })
+	}
+	if s.glance != nil {
+		w.spawn(func() { w.nodes[s.glance.node].glance(s.glance.pattern, s.glance.lasts) })
 	}
 	time.Sleep(s.delay)
 	if s.operation != "" {
