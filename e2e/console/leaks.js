@@ -55,17 +55,24 @@ test('the leak of a crowd of MQTT clients is cleared with one command', async ()
   assert.equal(retained(qm, 'meters'), 0);
 });
 
-test('a leak in a hierarchy is cleared with one command on each queue manager that has it', async () => {
-  const hub = new Manager('HUB');
-  qm.connect(hub, 'SALES');
-  hub.connect(qm, 'SALES');
-  qm.mqsc('ALTER QMGR PARENT(HUB)');
-  hub.mqsc("DEFINE SUB(AUDIT) TOPICSTR('orders/#') DESTCLAS(MANAGED)");
-  waitUntil('the proxy subscription', () => /orders\/#/.test(qm.mqsc('DISPLAY SUB(*) SUBTYPE(ALL) TOPICSTR')));
-  for (let i = 1; i <= 30; i++) qm.qmgrd('publish', [`orders/${i}/state`, '--retain'], 'paid');
-  waitUntil('the copies', () => retained(hub, 'orders') === 30);
-  for (const manager of [qm, hub]) {
-    await clearRow(manager, 'orders/+/state', 'Clear 30 retained', 'A neighbor can send its copies back');
-    assert.equal(retained(manager, 'orders'), 0);
+test('a leak on three queue managers is cleared with one command', async () => {
+  const hub = new Manager('HUB'), office = new Manager('OFFICE'), all = [qm, hub, office];
+  /** @param {Manager} manager */
+  const topicCount = manager => /TPCOUNT\((\d+)\)/.exec(manager.mqsc('DISPLAY PUBSUB TYPE(LOCAL) TPCOUNT'))?.[1];
+  for (const manager of all) manager.mqsc('ALTER QMGR TREELIFE(1)');
+  for (const child of [qm, office]) {
+    child.connect(hub, 'SALES');
+    hub.connect(child, 'SALES');
+    child.mqsc('ALTER QMGR PARENT(HUB)');
   }
+  office.mqsc("DEFINE SUB(AUDIT) TOPICSTR('orders/#') DESTCLAS(MANAGED)");
+  waitUntil('the proxy subscription', () => /orders\/#/.test(qm.mqsc('DISPLAY SUB(*) SUBTYPE(ALL) TOPICSTR')));
+  const start = topicCount(hub);
+  waitUntil('equal trees', () => all.every(manager => topicCount(manager) === start));
+  for (let i = 1; i <= 30; i++) qm.qmgrd('publish', [`orders/${i}/state`, '--retain'], 'paid');
+  waitUntil('the copies', () => retained(hub, 'orders') === 30 && retained(office, 'orders') === 30);
+  assert.match(hub.qmgrd('topics', ['orders']), /they were put on SHOP \(30\)/);
+
+  await clearRow(qm, 'orders/+/state', 'Clear 30 retained', 'SCOPE(GLOBAL)', 'their copies on all other queue managers');
+  waitUntil('the topics to go', () => all.every(manager => topicCount(manager) === start));
 });

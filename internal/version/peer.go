@@ -3,10 +3,10 @@ package version
 import "fmt"
 
 // UpgradeStep tells an operator what to do about a peer whose release is too old.
-const UpgradeStep = "upgrade to 0.10.0 first, or stop all instances, members and neighbors and upgrade them together"
+const UpgradeStep = "upgrade to 0.11.0 first, or stop all instances, members and neighbors and upgrade them together"
 
 // oldestPeer is the Number of the oldest release that may run beside this one.
-const oldestPeer = 10_00_00
+const oldestPeer = 11_00_00
 
 // Number returns a release in IBM's form VVRRMMFF, such as 1020300 for 1.2.3. It returns 0 for a text that is no release number.
 func Number(release string) int32 {

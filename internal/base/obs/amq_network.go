@@ -19,7 +19,7 @@ var networkNotices = map[string]Notice{
 	"AMQ5828": {"A neighbor missed a change of its proxy subscriptions, so they are all sent again.",
 		"If it recurs, check the channels and the neighbor's dead-letter queue."},
 	"AMQ5829": {"A neighbor sent a publish/subscribe control message with qmgrd 0.6.0 or earlier, which is not supported.",
-		"Upgrade it to 0.10.0 or later. If that has been done, the message was only late."},
+		"Upgrade it to 0.11.0 or later. If that has been done, the message was only late."},
 	"AMQ5830": {"A restored or re-created queue manager awaits the subscriptions of its neighbors. The entry says whether publications wait.",
 		"Start the channels to and from the queue managers that the entry names, or raise the limit that it names."},
 	"AMQ5831": {"A restored or re-created queue manager no longer awaits any neighbor.",

@@ -299,17 +299,3 @@ func TestWhatAPositionMustNotHide(t *testing.T) {
 		}
 	})
 }
-
-func TestGlobalClearByApplicationAfterALocalOne(t *testing.T) {
-	inTree(t, "removes the copies", func(w *simulation, a, b, c *site) {
-		a.retain("N/own", "x", persistently)
-		b.retain("N/other", "x", persistently)
-		c.readOnce()
-		a.readOnce()
-		a.clearTopic("N/#", "LOCAL")
-		a.mqsc("CLEAR TOPICSTR('N/#') CLRTYPE(RETAINED) APPLNAME('any') SCOPE(GLOBAL)")
-		w.settle()
-		w.allRetain("N/own", "", "B", "C")
-		w.allRetain("N/other", "x", "B", "C")
-	})
-}

@@ -75,7 +75,7 @@ func (h *httpsRig) runWithin(status, maxDiscard int, text string, wanted ...stri
 
 func TestCommandKeepsToMaxDiscard(t *testing.T) {
 	for _, text := range []string{"CLEAR QLOCAL(Q)", "DELETE QLOCAL(Q) PURGE",
-		"DELETE SUB(MANAGED)", "CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)"} {
+		"DELETE SUB(MANAGED)", "CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)", "CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED) SCOPE(GLOBAL)"} {
 		t.Run(text, func(t *testing.T) {
 			h := newHTTPS(t)
 			command(t, h.Server, "DEFINE SUB(MANAGED) TOPICSTR('t/#') DESTCLAS(MANAGED)")

@@ -123,7 +123,10 @@ func (n *node) resetChannels(partners ...*node) {
 }
 
 // recoveryAdvice returns what qmgrd top says about a recovery, or "".
-func (n *node) recoveryAdvice() string {
+func (n *node) recoveryAdvice() string { return n.findingCause("Recovering subscriptions") }
+
+// findingCause returns what qmgrd top says about a problem, or "".
+func (n *node) findingCause(problem string) string {
 	p := n.process.Load()
 	if p == nil {
 		return ""
@@ -131,7 +134,7 @@ func (n *node) recoveryAdvice() string {
 	for _, component := range qmgr.Components(p.manager) {
 		if source, ok := component.(diagnosis.Source); ok {
 			for _, f := range source.Findings(true) {
-				if f.Problem == "Recovering subscriptions" {
+				if f.Problem == problem {
 					return f.Cause
 				}
 			}
