@@ -35,7 +35,7 @@ const (
 	CallerComponent = notAnApplication | trustedWithAddresses | movesMessages | cannotWaitForRoute |
 		boundedInNumber | outlastsQuiesce | repeatsForGroup | skipsDamaged
 	// CallerForwarder passes messages on without changing their data: a message channel, or the reader of neighbors' publications.
-	CallerForwarder = CallerComponent | leavesDataUnchanged
+	CallerForwarder = CallerComponent | leavesDataUnchanged | protectsHighMessages
 	// CallerPubSubControl sends and reads the other messages of distributed publish/subscribe, such as proxy subscriptions.
 	CallerPubSubControl = CallerForwarder | exemptFromAlarm
 	// CallerClusterRepository is the repository manager of clusters.
@@ -92,6 +92,9 @@ const (
 	getsWholeMessage
 	// leavesDataUnchanged says that the caller never changes the data of a get. A message in memory is then returned without a copy.
 	leavesDataUnchanged
+	// protectsHighMessages turns MQGMO_SYNCPOINT_IF_PERSISTENT into MQGMO_SYNCPOINT if the queue has NPMCLASS(HIGH) when the get finds
+	// its message, which may be long after the call began. The caller's MQGMO shows the change.
+	protectsHighMessages
 )
 
 // has reports whether the connection's kind of caller has a property.

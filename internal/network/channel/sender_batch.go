@@ -118,24 +118,17 @@ func (s *sender) mqget(ctx context.Context, md *mqi.MD, msgID mqi.ID, waitMillis
 		return nil, context.Cause(ctx)
 	}
 	r := mover.Request{Options: mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT, WaitMillis: waitMillis, MsgID: msgID, CorrelID: s.correlID}
-	fast := s.fast && !s.queueIsHigh()
-	if fast {
+	if s.fast {
+		// From a queue with NPMCLASS(HIGH), the core gets every message under syncpoint all the same. It then travels as with
+		// NPMSPEED(NORMAL), so that neither end holds its only copy at a stop.
 		r.Options = mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
 	}
 	m, err := mover.Get(ctx, s.conn, s.queue, r)
 	if err != nil {
 		return nil, err
 	}
-	*md = m.MD
-	s.gotFast = fast && md.Persistence != mqi.MQPER_PERSISTENT
+	*md, s.gotFast = m.MD, !m.Syncpoint
 	return m.Data, nil
-}
-
-// queueIsHigh reports whether the transmission queue has NPMCLASS(HIGH). Its messages then travel under syncpoint whatever
-// NPMSPEED is, so that neither end holds the only copy of one when it stops.
-func (s *sender) queueIsHigh() bool {
-	d := s.e.lookup(objdef.ClassQueue, s.def.xmitQ)
-	return d != nil && d.Get("NPMCLASS") == "HIGH"
 }
 
 // transmit adds a message from the transmission queue to the batch, or dead-letters it.

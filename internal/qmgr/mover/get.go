@@ -30,6 +30,7 @@ type Message struct {
 	Token       mqi.Token
 	Queue       string // the resolved name
 	MoreInGroup bool
+	Syncpoint   bool  // it was got in the connection's unit of work
 	Warning     error // of the get, such as a failed conversion
 }
 
@@ -50,6 +51,8 @@ func Get[H any](ctx context.Context, c Getter[H], h H, r Request) (*Message, err
 		return nil, err
 	}
 	m.Data, m.Token, m.Queue, m.MoreInGroup, m.Warning = data, gmo.MsgToken, gmo.ResolvedQName, gmo.GroupStatus == mqi.MQGS_MSG_IN_GROUP, err
+	m.Syncpoint = gmo.Options&mqi.MQGMO_SYNCPOINT != 0 ||
+		gmo.Options&mqi.MQGMO_SYNCPOINT_IF_PERSISTENT != 0 && m.MD.Persistence == mqi.MQPER_PERSISTENT
 	return m, nil
 }
 

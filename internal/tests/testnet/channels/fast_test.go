@@ -3,6 +3,7 @@ package channels_test
 import (
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
@@ -91,6 +92,28 @@ func TestHighMessagesSurviveStopsWhileTheDestinationIsFull(t *testing.T) {
 		}
 		p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(200)")
 		p.delivered(numbered(200)...)
+	})
+}
+
+func TestWaitingChannelSendsItsFirstMessageWithTheNewClass(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
+		p.start()
+		time.Sleep(time.Second) // the sender waits for a message
+		p.a.MQSC("ALTER QLOCAL(B) NPMCLASS(HIGH)")
+		p.link.Mute(true, true)
+		p.putFast("kept")
+		time.Sleep(time.Second)
+		p.reconnect()
+		p.delivered("kept")
+
+		time.Sleep(time.Second)
+		p.a.MQSC("ALTER QLOCAL(B) NPMCLASS(NORMAL)")
+		p.link.Mute(true, true)
+		p.putFast("fast again")
+		time.Sleep(time.Second)
+		p.reconnect()
+		p.a.WaitLog("fast_in_transit", "1 message")
 	})
 }
 
