@@ -80,6 +80,9 @@ func (c *Conn) recordRefusal(call string, e trace.Event, md *mqi.MD, err error) 
 		return
 	}
 	e.Refused(call, rc)
+	if cause, carried := errors.AsType[discard.Cause](err); carried {
+		e.Because(cause.Reason, cause.Detail).Reason = trace.ReasonText(rc)
+	}
 	var counted *observe.Count
 	if !trace.Routine(rc) && c.isApplicationOrChannel() && !c.isForRouteTrace(cmp.Or(e.Opened, e.Queue)) {
 		counted = &observe.Count{Application: cmp.Or(c.opt.ApplName, c.opt.Channel)}

@@ -1,7 +1,10 @@
 package qmgr
 
 import (
+	"strconv"
+
 	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -79,27 +82,31 @@ func (subs *Subscriptions) logUnsaved(err error) {
 }
 
 // mayRetain returns why a publication cannot be retained now, or 0. As in IBM MQ, SYSTEM.RETAINED.PUB.QUEUE must exist, accept puts
-// and be below its MAXDEPTH.
-func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle, by *Conn) mqi.RC {
+// and be below its MAXDEPTH. cause names the setting of that queue, and is otherwise nil.
+func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle, by *Conn) (rc mqi.RC, cause error) {
+	because := func(state string) error {
+		return discard.Cause{Reason: discard.RetainedLimit, Detail: "queue " + RetainedQueue + " is " + state}
+	}
 	o := subs.m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil {
-		return mqi.MQRC_PUT_NOT_RETAINED
+		return mqi.MQRC_PUT_NOT_RETAINED, because("missing")
 	}
 	cfg := o.Queue.cfg.Load()
 	if cfg.putInhibited {
-		return mqi.MQRC_PUT_NOT_RETAINED
+		return mqi.MQRC_PUT_NOT_RETAINED, because("PUT(DISABLED)")
 	}
 	if !pub.MayRetain(subs.tree, cfg.maxDepth) {
-		return mqi.MQRC_PUT_NOT_RETAINED
+		return mqi.MQRC_PUT_NOT_RETAINED, because("full at MAXDEPTH(" + strconv.Itoa(cfg.maxDepth) + ")")
 	}
 	if !by.isEssential() && !pub.AdmitRetained(subs.tree, by.uncommittedTopics()) {
-		return mqi.MQRC_STORAGE_NOT_AVAILABLE
+		return mqi.MQRC_STORAGE_NOT_AVAILABLE, nil
 	}
-	return 0
+	return 0, nil
 }
 
 // kept is what CURDEPTH of the two queues counts that stand for the store of retained publications and for that of durable
-// subscriptions: as if each were a message there. SYSTEM.DEFAULT.SUB is one of the latter. Called with no lock held.
+// subscriptions: as if each were a message there. SYSTEM.DEFAULT.SUB is one of the latter, and proxy subscriptions are not.
+// Called with no lock held.
 func (q *Queue) kept() int {
 	switch q.obj.Name {
 	case RetainedQueue:

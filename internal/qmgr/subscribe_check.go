@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -106,27 +107,36 @@ func (s *subscribing) checkTopic() mqi.RC {
 }
 
 // checkCreate are the rules for a new subscription.
-func (s *subscribing) checkCreate() mqi.RC {
+func (s *subscribing) checkCreate() error {
 	m := s.m
 	if s.asks(mqi.MQSO_GROUP_SUB) && s.sd.SubCorrelID.IsZero() {
-		return mqi.MQRC_OPTIONS_ERROR // nothing to know the group by
+		return s.fail(mqi.MQRC_OPTIONS_ERROR) // nothing to know the group by
 	}
 	if no := m.subs.Stopped(s.full, s.asks(mqi.MQSO_DURABLE)); no != nil {
-		return no.Reason
+		return s.failBecause(no)
 	}
 	if rc := checkSelector(s.sd.SelectionString); rc != 0 {
-		return rc
+		return s.fail(rc)
 	}
-	if !s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY | mqi.MQSO_PUBLICATIONS_ON_REQUEST) {
-		return m.subs.RetainedReadable()
+	if s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY | mqi.MQSO_PUBLICATIONS_ON_REQUEST) {
+		return nil
 	}
-	return 0
+	if rc := m.subs.RetainedReadable(); rc != 0 {
+		return s.fail(rc)
+	}
+	return nil
+}
+
+// failBecause returns the error of an MQSUB that a setting prevents.
+func (s *subscribing) failBecause(stop *SubStop) error {
+	return mqi.Wrap("MQSUB", s.object(), stop.Reason, discard.Cause{Reason: stop.cause, Detail: stop.Error()})
 }
 
 // SubStop is a setting that prevents new subscriptions.
 type SubStop struct {
 	Reason          mqi.RC
 	Object, Setting string
+	cause           discard.Reason
 }
 
 func (s *SubStop) Error() string { return s.Object + " is " + s.Setting }
@@ -139,7 +149,7 @@ func (subs *Subscriptions) Stopped(full string, durable bool) *SubStop {
 // stopped is Stopped for a change by which the number of durable subscriptions grows as given.
 func (subs *Subscriptions) stopped(full string, durable bool, growth int) *SubStop {
 	if subs.m.pubsubOff() {
-		return &SubStop{mqi.MQRC_PUBSUB_INHIBITED, "queue manager " + subs.m.opt.Name, "PSMODE(DISABLED)"}
+		return &SubStop{mqi.MQRC_PUBSUB_INHIBITED, "queue manager " + subs.m.opt.Name, "PSMODE(DISABLED)", discard.PubSubDisabled}
 	}
 	attrs := subs.tree.ResolveAll(full)
 	by := func(rc mqi.RC, a pubsub.Attr, shown string) *SubStop {
@@ -147,7 +157,7 @@ func (subs *Subscriptions) stopped(full string, durable bool, growth int) *SubSt
 		if name == "" {
 			name = "SYSTEM.BASE.TOPIC"
 		}
-		return &SubStop{rc, "topic object " + name, shown}
+		return &SubStop{rc, "topic object " + name, shown, discard.OfCode(int32(rc))}
 	}
 	switch {
 	case attrs[pubsub.SUB] == "DISABLED":
@@ -160,7 +170,7 @@ func (subs *Subscriptions) stopped(full string, durable bool, growth int) *SubSt
 		return by(mqi.MQRC_DURABILITY_NOT_ALLOWED, pubsub.DURSUB, "DURSUB(NO)")
 	}
 	if why := subs.noDurableRoom(growth); why != "" {
-		return &SubStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why}
+		return &SubStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why, discard.DurableLimit}
 	}
 	return nil
 }

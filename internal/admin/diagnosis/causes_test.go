@@ -275,6 +275,9 @@ func TestRefusalsAreCountedByReasonObjectAndApplication(t *testing.T) {
 		return func(x *incident) { _ = x.put(name, size, persistent) }
 	}
 	subscribe := func(x *incident) { _, _ = x.subscribe("a/b", "S", mqi.MQSO_DURABLE|mqi.MQSO_RESUME) }
+	retain := func(x *incident) {
+		_ = x.put("a/b", 1, func(_ *mqi.MD, pmo *mqi.PMO) { pmo.Options = mqi.MQPMO_RETAIN })
+	}
 	for reason, c := range map[discard.Reason]struct {
 		commands, object string
 		call             func(*incident)
@@ -296,6 +299,10 @@ func TestRefusalsAreCountedByReasonObjectAndApplication(t *testing.T) {
 		discard.PublicationFailed:  {"DEFINE QLOCAL(Q) MAXDEPTH(0);DEFINE SUB(S) TOPICSTR('a/b') DEST(Q)", "a/b", put("a/b", 1)},
 		discard.SubDisabled:        {"DEFINE TOPIC(T) TOPICSTR('a') SUB(DISABLED)", "a/b", subscribe},
 		discard.NotDurable:         {"DEFINE TOPIC(T) TOPICSTR('a') DURSUB(NO)", "a/b", subscribe},
+		discard.DurableLimit:       {"ALTER QLOCAL(SYSTEM.DURABLE.SUBSCRIBER.QUEUE) MAXDEPTH(1)", "a/b", subscribe},
+		discard.MulticastOnly:      {"DEFINE TOPIC(T) TOPICSTR('a') MCAST(ONLY)", "a/b", subscribe},
+		discard.RetainedUnreadable: {"ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) GET(DISABLED)", "a/b", subscribe},
+		discard.RetainedLimit:      {"ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) MAXDEPTH(0)", "a/b", retain},
 		discard.SubscriptionInUse:  {"", "a/b", func(x *incident) { subscribe(x); x.c = x.connect(auth.System("ann")); subscribe(x) }},
 		discard.HandleLimit:        {"ALTER QMGR MAXHANDS(1);DEFINE QLOCAL(Q)", "Q", func(x *incident) { x.consume("Q", ""); put("Q", 1)(x) }},
 		discard.GetDisabled:        {"DEFINE QLOCAL(Q) GET(DISABLED)", "Q", func(x *incident) { _ = x.get(x.consume("Q", ""), 0, mqi.ID{}) }},

@@ -35,6 +35,11 @@ var (
 	PubSubDisabled    = refusal("pubsub_disabled", "the queue manager has PSMODE(DISABLED)", "set PSMODE(ENABLED)", 2531)
 	SubDisabled       = refusal("sub_disabled", "the topic has SUB(DISABLED)", "set SUB(ENABLED)", 2503)
 	NotDurable        = refusal("durable_not_allowed", "the topic has DURSUB(NO)", "set DURSUB(YES), or subscribe without durability", 2436)
+	DurableLimit      = carriedRefusal("durable_limit", "SYSTEM.DURABLE.SUBSCRIBER.QUEUE allows no further durable subscription",
+		"delete subscriptions, raise its MAXDEPTH, set PUT(ENABLED), or define it if it is missing", 2436)
+	MulticastOnly      = refusal("multicast_only", "the topic has MCAST(ONLY)", "set MCAST(DISABLED)", 2560)
+	RetainedUnreadable = refusal("retained_unreadable", "the retained publications cannot be read",
+		"define SYSTEM.RETAINED.PUB.QUEUE with GET(ENABLED); if it has that, look for damaged data in the log", 2525)
 
 	// Putting and getting.
 	PutDisabled = refusal("put_disabled", "puts are disabled", "set PUT(ENABLED) on the queue, or PUB(ENABLED) on the topic", 2051, 2268)
@@ -50,7 +55,9 @@ var (
 		"raise it on the server-connection channel and in the client, and connect again", 2218, 2010)
 	NotPersistent = refusal("persistent_not_allowed", "a temporary queue, or a structure with RECOVER(NO), takes no persistent message",
 		"send a nonpersistent message, or use another queue", 2048)
-	SyncpointLimit    = refusal("syncpoint_limit", "the unit of work has MAXUMSGS messages", "commit more often, or raise MAXUMSGS", 2024)
+	SyncpointLimit = refusal("syncpoint_limit", "the unit of work has MAXUMSGS messages", "commit more often, or raise MAXUMSGS", 2024)
+	RetainedLimit  = refusal("retained_limit", "SYSTEM.RETAINED.PUB.QUEUE allows no further retained publication",
+		"clear retained publications, raise its MAXDEPTH, set PUT(ENABLED), or define it if it is missing", 2479)
 	PublicationFailed = refusal("publication_failed", "a required subscriber cannot take its copy",
 		"repair its queue, or change PMSGDLV, NPMSGDLV or USEDLQ of the topic", 2502)
 

@@ -26,6 +26,7 @@ type definition struct {
 	label, text, remedy string
 	logged              bool    // for a discard
 	codes               []int32 // the reason codes of a refusal
+	carried             bool    // another reason has the same code, so only a Cause gives this one
 }
 
 var definitions = []definition{None: {}}
@@ -47,6 +48,11 @@ func refusal(label, text, remedy string, codes ...int32) Reason {
 	return define(definition{kind: Refusal, label: label, text: text, remedy: remedy, codes: codes})
 }
 
+// carriedRefusal defines a further reason for a code that has one already.
+func carriedRefusal(label, text, remedy string, code int32) Reason {
+	return define(definition{kind: Refusal, label: label, text: text, remedy: remedy, codes: []int32{code}, carried: true})
+}
+
 func decision(kind Kind, label, text, remedy string) Reason {
 	return define(definition{kind: kind, label: label, text: text, remedy: remedy})
 }
@@ -59,9 +65,17 @@ func (r Reason) Text() string { return definitions[r].text }
 // Remedy says what an administrator can do.
 func (r Reason) Remedy() string { return definitions[r].remedy }
 
-// OfCode returns the reason for an MQI reason code.
+// Cause is an error that a refused call carries, so that nobody has to infer its reason from the reason code.
+type Cause struct {
+	Reason Reason
+	Detail string // names the object and the setting
+}
+
+func (c Cause) Error() string { return c.Detail }
+
+// OfCode returns the reason for an MQI reason code, for a refusal that carries no Cause.
 func OfCode(code int32) Reason {
-	if i := slices.IndexFunc(definitions, func(d definition) bool { return slices.Contains(d.codes, code) }); i >= 0 {
+	if i := slices.IndexFunc(definitions, func(d definition) bool { return !d.carried && slices.Contains(d.codes, code) }); i >= 0 {
 		return Reason(i)
 	}
 	return CallFailed

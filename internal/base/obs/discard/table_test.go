@@ -25,8 +25,8 @@ func TestEveryReasonHasItsTexts(t *testing.T) {
 		}
 		seen[d.label] = true
 		for _, code := range d.codes {
-			if seen[code] {
-				t.Errorf("reason code %d has two reasons", code)
+			if seen[code] != d.carried {
+				t.Errorf("reason code %d needs one ordinary reason, and any others must be carried", code)
 			}
 			seen[code] = true
 		}
