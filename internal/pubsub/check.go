@@ -81,7 +81,7 @@ func (c *checker) node(n, parent *Node) error {
 		want += len(e.subs) + len(e.wild) + len(e.pubs)
 		c.subs += len(e.subs) + len(e.wild)
 		for _, s := range slices.Concat(e.subs, e.wild) {
-			if s.Durable {
+			if s.countsAsDurable() {
 				c.durable++
 			}
 		}

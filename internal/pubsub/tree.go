@@ -173,7 +173,7 @@ func (t *Tree) SubCount() int {
 	return t.subs
 }
 
-// DurableCount is the number of durable subscriptions.
+// DurableCount is the number of durable subscriptions, without the proxy subscriptions of other queue managers.
 func (t *Tree) DurableCount() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
