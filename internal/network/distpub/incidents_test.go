@@ -408,11 +408,13 @@ func TestRetriedDeadLetterReachesAChildThatMovedToAnUnknownMember(t *testing.T) 
 		hub.wantIncident(missed, "member NEW was unknown here when a parent changed", published, published)
 		leaf.expect("LQ")
 
-		retry := persistent("")
-		retry.Body, retry.Format = hub.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION), ""
-		hub.PutMessage(pubs, retry)
-		leaf.expect("LQ", "persistent")
-		other.expect("LQ", "persistent")
+		for _, text := range []string{"nonpersistent", "persistent"} {
+			retry := persistent("")
+			retry.Body, retry.Format = hub.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION), ""
+			hub.PutMessage(pubs, retry)
+			leaf.expect("LQ", text)
+			other.expect("LQ", text)
+		}
 		time.Sleep(time.Minute)
 		hub.expect("DLQ")
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 // moveAndJoin has the hierarchy HUB with A, B and the till P, and a separate one of C with D. All subscribe to "sales". cut runs first.
@@ -32,6 +33,12 @@ func moveAndJoin(t *testing.T, cut func(hub, p, c, d node)) (hub, p, c, d node) 
 	return hub, p, c, d
 }
 
+func nonpersistent(text string) *mq.Message {
+	m := mq.NewText(text)
+	m.Persistence = mq.NonPersistent
+	return m
+}
+
 // retryWithheld takes a dead letter, and puts it on the publication queue of a neighbor, or with "" on the local one.
 func (n node) retryWithheld(qmgr string) {
 	n.t.Helper()
@@ -44,7 +51,7 @@ func (n node) retryWithheld(qmgr string) {
 	queue := pubs
 	if qmgr != "" {
 		queue = "RETRY"
-		n.MQSC("DEFINE QREMOTE(RETRY) RNAME(%s) RQMNAME(%s)", pubs, qmgr)
+		n.MQSC("DEFINE QREMOTE(RETRY) RNAME(%s) RQMNAME(%s) REPLACE", pubs, qmgr)
 	}
 	retry := persistent("")
 	retry.Body, retry.Format = data, ""
@@ -58,7 +65,8 @@ func TestPublicationOfAnOfflineSiteReachesASubtreeThatJoinedAfterAMove(t *testin
 			p.stopChannel("P.HUB")
 		})
 		time.Sleep(time.Minute)
-		p.publish("sales", "1", "2")
+		p.publish("sales", "1")
+		must(t, p.tryPublish("sales", nonpersistent("2"), 0))
 		hub.MQSC("START CHANNEL(HUB.P)")
 		p.MQSC("START CHANNEL(P.HUB)")
 		hub.expect("LQ", "1", "2")
@@ -79,11 +87,13 @@ func TestPublicationOfAnOfflineSiteLeavesASubtreeThatJoinedAfterAMove(t *testing
 		})
 		time.Sleep(time.Minute)
 		d.publish("sales", "1")
+		must(t, d.tryPublish("sales", nonpersistent("2"), 0))
 		c.MQSC("START CHANNEL(C.D)")
 		d.MQSC("START CHANNEL(D.C)")
 		c.retryWithheld("B")
+		c.retryWithheld("B")
 		for _, n := range []node{hub, p, c, d} {
-			n.expect("LQ", "1")
+			n.expect("LQ", "1", "2")
 		}
 		wantNothingMore(hub, p, c, d)
 	})

@@ -131,7 +131,7 @@ func (i Incident) Describe() string {
 			"may have missed what was published below it %s. Publish again what they need", i.Detail, i.Peer.Cluster, when)
 	case GuessedEpoch:
 		return fmt.Sprintf("member %[1]s was unknown here when a parent changed. A child that has moved to %[1]s may have missed what %[1]s "+
-			"published %[2]s. The persistent publications are also dead-lettered with reason 2428", name, when)
+			"published %[2]s. Those publications are also dead-lettered with reason 2428", name, when)
 	case OverlappingMoves:
 		return fmt.Sprintf("changes of PARENT have overlapped, so subscribers on either side of the relation to %s may have missed "+
 			"publications %s. Let the channels drain between two changes", name, when)

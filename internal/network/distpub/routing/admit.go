@@ -85,7 +85,7 @@ func (v *View) admitFromHierarchy(p Publication) Decision {
 		d := Decision{Action: DiscardRedundant}
 		if isNeighbor && !p.Header.Spare && v.State.Owner(epoch) == "" {
 			d.Notes = []Note{{Kind: Unowned, QMgr: sender}}
-			if p.Persistent && !wasHere && v.State.Owner(v.State.Epoch) == sender {
+			if !wasHere && v.State.Owner(v.State.Epoch) == sender {
 				d.Action = Withhold
 			}
 		}
