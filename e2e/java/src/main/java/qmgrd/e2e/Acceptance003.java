@@ -397,6 +397,8 @@ public final class Acceptance003 {
         session(s -> {
             Checks.throwsA(InvalidDestinationException.class, () -> s.createConsumer(destination("QN", true)));
             s.createConsumer(destination("QH", true)).close();
+            admin.mqsc("DEFINE QALIAS(E2E.TO.QH) TARGET(QH) REPLACE");
+            Checks.throwsA(InvalidDestinationException.class, () -> s.createConsumer(destination("E2E.TO.QH", true)));
         });
     }
 

@@ -7,6 +7,7 @@ import static qmgrd.e2e.Checks.text;
 
 import com.ibm.mq.constants.CMQC;
 import com.ibm.mq.jms.MQConnectionFactory;
+import com.ibm.mq.jms.MQDestination;
 import com.ibm.msg.client.jms.JmsConnectionFactory;
 import com.ibm.msg.client.jms.JmsConstants;
 import com.ibm.msg.client.wmq.WMQConstants;
@@ -424,6 +425,13 @@ public final class Consumers {
                 Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
                 TemporaryQueue mine = s.createTemporaryQueue();
                 same("PERMDYN", admin.attribute("DISPLAY QLOCAL('" + nameOf(mine) + "')", "DEFTYPE"));
+                MessageConsumer r = s.createConsumer(mine);
+                s.createProducer(mine).send(s.createTextMessage("by default"));
+                same(DeliveryMode.NON_PERSISTENT, r.receive(WAIT).getJMSDeliveryMode());
+                ((MQDestination) mine).setPersistence(WMQConstants.WMQ_PER_APP);
+                s.createProducer(mine).send(s.createTextMessage("as the producer says"));
+                same(DeliveryMode.PERSISTENT, r.receive(WAIT).getJMSDeliveryMode());
+                r.close();
                 s.createProducer(mine).send(s.createTextMessage("purged"));
                 mine.delete(); // closing the connection deletes it with client 9.1, not with 9.4
                 gone(nameOf(mine));
