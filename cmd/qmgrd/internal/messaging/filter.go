@@ -32,7 +32,7 @@ var filterFlags = []struct {
 	{"newer-than", "only messages that were put at or after this `time`",
 		func(f *api.Filter, v string) error { return matchPutTime(f, "newer-than", ">=", v) }},
 	{"reason", "only dead letters with this `reason`, such as 2053 or MQRC_Q_FULL", matchReason},
-	{"destination", "only dead letters for this `QUEUE[@QMGR]`; QUEUE may end in *", matchDestination},
+	{"destination", "only dead letters and messages in transit for this `QUEUE[@QMGR]` or @QMGR; QUEUE may end in *", matchDestination},
 }
 
 func addFilterFlags(c *cobra.Command) {
@@ -112,11 +112,11 @@ func matchReason(f *api.Filter, value string) error {
 	return nil
 }
 
-var destinationForm = lazy.Regexp(`^([\w./%]{1,48}|[\w./%]{0,48}\*)(@[\w./%]{1,48})?$`)
+var destinationForm = lazy.Regexp(`^([\w./%]{0,48}\*?)(@[\w./%]{1,48})?$`)
 
 func matchDestination(f *api.Filter, value string) error {
 	if !destinationForm().MatchString(value) {
-		return fmt.Errorf("--destination %s: use QUEUE or QUEUE@QMGR, where QUEUE may end in *", value)
+		return fmt.Errorf("--destination %s: use QUEUE, QUEUE@QMGR or @QMGR, where QUEUE may end in *", value)
 	}
 	f.Destination = value
 	return nil

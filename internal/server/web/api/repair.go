@@ -19,7 +19,7 @@ type Filter struct {
 
 	Text        string `json:"text,omitempty"`        // in any case
 	Reason      int32  `json:"reason,omitempty"`      // of a dead letter
-	Destination string `json:"destination,omitempty"` // of a dead letter: QUEUE or QUEUE@QMGR. QUEUE may end in *
+	Destination string `json:"destination,omitempty"` // in an MQDLH or MQXQH: QUEUE, QUEUE@QMGR or @QMGR. QUEUE may end in *
 }
 
 // ReadsData reports whether the filter looks into messages, which MQGET cannot do.

@@ -43,6 +43,7 @@ type Message struct {
 
 	Format string   `json:"-"` // of the MQMD
 	DLH    *mqi.DLH `json:"-"` // nil unless the data begins with one
+	XQH    *mqi.XQH `json:"-"` // likewise
 
 	data        []byte        // what follows the headers
 	identifiers []Identifiers // of the MQMD, and of a leading MQXQH
@@ -105,15 +106,20 @@ func (m *Message) readHeaders(md *mqi.MD, data []byte) *decoder {
 // WithoutHeaders returns the part of a message's data that Decode shows as its body.
 func WithoutHeaders(md *mqi.MD, data []byte) []byte { return new(Message).readHeaders(md, data).data }
 
-// Outline is Decode for a caller that needs only Format and DLH. It costs a small part of that.
+// Outline is Decode for a caller that needs only Format, DLH and XQH. It costs a small part of that.
 func Outline(md mqi.MD, _ mqi.Token, data []byte, length int) Message {
 	m := Message{Length: length, Format: md.Format}
-	if md.Format != mqi.MQFMT_DEAD_LETTER_HEADER || len(data) == 0 {
-		return m
-	}
-	if h, _, err := mqi.ParseDLH(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}); err == nil {
-		h.Reason = retrymark.Reason(&md, h.Reason)
-		m.DLH = &h
+	switch coding := (mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}); {
+	case len(data) == 0:
+	case md.Format == mqi.MQFMT_DEAD_LETTER_HEADER:
+		if h, _, err := mqi.ParseDLH(data, coding); err == nil {
+			h.Reason = retrymark.Reason(&md, h.Reason)
+			m.DLH = &h
+		}
+	case md.Format == mqi.MQFMT_XMIT_Q_HEADER:
+		if h, _, err := mqi.ParseXQH(data, coding); err == nil {
+			m.XQH = &h
+		}
 	}
 	return m
 }
@@ -219,6 +225,9 @@ func (d *decoder) readXQH() error {
 	h, rest, err := mqi.ParseXQH(d.data, d.coding)
 	if err != nil {
 		return err
+	}
+	if len(d.Headers) == 1 {
+		d.XQH = &h
 	}
 	if d.Destination == "" {
 		d.CarriedID, d.identifiers = trace.IDText(h.MD.MsgID), append(d.identifiers, Identifiers{h.MD.MsgID, h.MD.CorrelID})

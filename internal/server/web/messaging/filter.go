@@ -76,6 +76,8 @@ func (f *filter) size() int {
 	switch {
 	case f.Text != "":
 		return decodedBytes
+	case f.Destination != "":
+		return mqi.MQXQH_CURRENT_LENGTH + mqi.MQMDE_CURRENT_LENGTH
 	case f.ReadsData():
 		return mqi.MQDLH_LENGTH_1
 	}
@@ -86,21 +88,32 @@ func (f *filter) accepts(m console.Message) bool {
 	if f.Reason != 0 && (m.DLH == nil || m.DLH.Reason != f.Reason) {
 		return false
 	}
-	if f.Destination != "" && (m.DLH == nil || !isDestination(f.Destination, m.DLH)) {
+	if f.Destination != "" && !f.matchesDestination(m) {
 		return false
 	}
 	return f.Text == "" || m.Contains(f.Text)
 }
 
-func isDestination(pattern string, h *mqi.DLH) bool {
-	queue, manager := parseReplyTo(pattern)
-	if manager != "" && manager != h.DestQMgrName {
+// matchesDestination compares the filter's destination with the dead-letter or transmission header that begins a message.
+func (f *filter) matchesDestination(m console.Message) bool {
+	switch {
+	case m.DLH != nil:
+		return isDestination(f.Destination, m.DLH.DestQName, m.DLH.DestQMgrName)
+	case m.XQH != nil:
+		return isDestination(f.Destination, m.XQH.RemoteQName, m.XQH.RemoteQMgrName)
+	}
+	return false
+}
+
+func isDestination(pattern, queue, manager string) bool {
+	wantedQueue, wantedManager := parseReplyTo(pattern)
+	if wantedManager != "" && wantedManager != manager {
 		return false
 	}
-	if prefix, generic := strings.CutSuffix(queue, "*"); generic {
-		return strings.HasPrefix(h.DestQName, prefix)
+	if prefix, generic := strings.CutSuffix(wantedQueue, "*"); generic {
+		return strings.HasPrefix(queue, prefix)
 	}
-	return queue == h.DestQName
+	return wantedQueue == queue || wantedQueue == "" && wantedManager != ""
 }
 
 // search is try for a filter that reads the data. It browses, so the other messages keep their place and their backout count.
