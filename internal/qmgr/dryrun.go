@@ -21,6 +21,7 @@ import (
 type DryRun struct {
 	Path      []*Def           // the definitions that name resolution passed
 	Topic     string           // the full topic string, if the message is a publication
+	CorrelID  mqi.ID           // that marks the message's destination on a transmission queue of a cluster or a group
 	Routing   []string         // what routers decided
 	Authority []string         // each check, with the records that decided it
 	Denied    *access.Need     // what the user lacks authority for
@@ -60,6 +61,9 @@ func (d *DryRun) Put(ctx context.Context, m *Manager, who auth.Identity, od *mqi
 	}
 	if p.to != nil {
 		h = p.to
+	}
+	if h.res.hop != nil {
+		d.CorrelID = h.res.hop.CorrelID
 	}
 	for _, o := range h.res.path {
 		d.Path = append(d.Path, o.Def())

@@ -32,7 +32,7 @@ func (r *receiver) passLook(ctx context.Context, m *Message) error {
 	defer own.Break()
 	put := func(h xmitq.Header, data []byte) mqi.RC {
 		to := mover.Destination{Queue: h.RemoteQName, QMgr: h.RemoteQMgrName}
-		if queue, _ := tracer.TransmissionQueue(ctx, r.e.qm, own.Identity(), to); tracer.Congested(r.e.qm, queue) {
+		if path, _ := tracer.PathTo(ctx, r.e.qm, own.Identity(), to); path.Congested(r.e.qm) {
 			return mqi.MQRC_Q_FULL // the rest is for applications
 		}
 		pmo := mqi.DefaultPMO()

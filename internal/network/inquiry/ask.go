@@ -77,17 +77,17 @@ func (s *Service) tryAsk(ctx context.Context, id auth.Identity, request netview.
 
 // checkRoute returns why nothing is to be sent. Unlike a failing put, it raises no event and leaves no finding.
 func (s *Service) checkRoute(ctx context.Context, id auth.Identity, to mover.Destination) error {
-	switch queue, rc := tracer.TransmissionQueue(ctx, s.m, id, to); {
+	switch path, rc := tracer.PathTo(ctx, s.m, id, to); {
 	case rc == mqi.MQRC_NOT_AUTHORIZED:
 		return fmt.Errorf("user %s may not put messages for %s", id.User, to.QMgr)
-	case rc == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, rc == 0 && queue == "":
+	case rc == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, rc == 0 && path.Queue == "":
 		return fmt.Errorf("no transmission queue or queue manager alias leads to %s", to.QMgr)
 	case rc != 0:
 		return fmt.Errorf("a put for %s fails with reason %s", to.QMgr, trace.ReasonText(rc))
-	case tracer.Congested(s.m, queue):
+	case path.Congested(s.m):
 		return fmt.Errorf("the transmission queue for %s has gets disabled, or is at least half full", to.QMgr)
 	default:
-		return s.checkSenders(queue, to.QMgr)
+		return s.checkSenders(path.Queue, to.QMgr)
 	}
 }
 

@@ -143,7 +143,7 @@ func (s *Service) answer(ctx context.Context, id auth.Identity, request netview.
 // reply sends an answer if the way back has room. Otherwise the caller reports the silence.
 func (s *Service) reply(ctx context.Context, id auth.Identity, request *mqi.MD, life time.Duration, answer netview.Answer) {
 	to := mover.Destination{Queue: request.ReplyToQ, QMgr: request.ReplyToQMgr}
-	if queue, _ := tracer.TransmissionQueue(ctx, s.m, id, to); tracer.Congested(s.m, queue) {
+	if path, _ := tracer.PathTo(ctx, s.m, id, to); path.Congested(s.m) {
 		return
 	}
 	c, err := s.connect(ctx, id)

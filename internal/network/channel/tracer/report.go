@@ -26,13 +26,13 @@ func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put 
 	}
 	direct := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: md.ReplyToQMgr, MD: md}
 	forDspmqrte := md.ApplOriginData == AdministratorOrigin && !isProbe(&md)
-	queue, rc := TransmissionQueue(ctx, m, auth.System(""), mover.Destination{Queue: md.ReplyToQ, QMgr: md.ReplyToQMgr})
+	path, rc := PathTo(ctx, m, auth.System(""), mover.Destination{Queue: md.ReplyToQ, QMgr: md.ReplyToQMgr})
 	switch {
 	case !forDspmqrte && t.Returning():
 		return mqi.MQRC_NOT_AUTHORIZED
 	case t.Returning() && md.ReplyToQMgr == m.Name() && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME: // dspmqrte has stopped waiting
 		return 0
-	case isProbe(&md) && Congested(m, queue): // the probes of qmgrd network must not fill it
+	case isProbe(&md) && path.Congested(m): // the probes of qmgrd network must not fill it
 		return 0
 	case forDspmqrte && rc != 0 && len(t.Passed) > 0:
 		previous, returning := t.Back()
@@ -48,27 +48,45 @@ func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put 
 	return put(direct, t.Arrived().Encode())
 }
 
-// TransmissionQueue returns the queue on which a user's nonpersistent message would leave, or why its put would fail. The name is blank
+// Path is where the messages for one destination wait.
+type Path struct {
+	Queue    string
+	CorrelID mqi.ID // of those messages, if the queue also serves other destinations
+}
+
+// PathTo returns the transmission queue on which a user's nonpersistent message would leave, or why its put would fail. Queue is blank
 // for a local destination.
-func TransmissionQueue(ctx context.Context, m *qmgr.Manager, user auth.Identity, to mover.Destination) (string, mqi.RC) {
+func PathTo(ctx context.Context, m *qmgr.Manager, user auth.Identity, to mover.Destination) (Path, mqi.RC) {
 	var run qmgr.DryRun
 	md := mqi.DefaultMD()
 	md.Persistence = mqi.MQPER_NOT_PERSISTENT
 	rc := mover.Reason(run.Put(ctx, m, user, to.Descriptor(), &md, nil))
 	for _, e := range run.Events {
 		if e.Op == trace.Put && e.Destination != "" {
-			return e.Queue, rc
+			return Path{e.Queue, run.CorrelID}, rc
 		}
 	}
-	return "", rc
+	return Path{}, rc
 }
 
-// Congested reports whether a queue has gets disabled, as for a stopped channel, or is at least half full.
-func Congested(m *qmgr.Manager, queue string) bool {
-	o := m.Lookup(qmgr.ClassQueue, queue)
+// Congested reports whether the queue has gets disabled, as for a stopped channel, or the destination's messages have used half of the
+// space that those for other destinations leave. So the backlog of one member of a cluster or a group does not count against the others.
+func (p Path) Congested(m *qmgr.Manager) bool {
+	o := m.Lookup(qmgr.ClassQueue, p.Queue)
 	if o == nil || o.Queue == nil {
 		return false
 	}
 	d := o.Def()
-	return d != nil && (d.Get("GET") == "DISABLED" || 2*int64(o.Queue.CurrentDepth()) >= d.Int("MAXDEPTH"))
+	if d == nil {
+		return false
+	}
+	if d.Get("GET") == "DISABLED" {
+		return true
+	}
+	waiting := o.Queue.CurrentDepth()
+	free := int(d.Int("MAXDEPTH")) - waiting
+	if waiting >= free && !p.CorrelID.IsZero() {
+		waiting = m.Backlog(p.Queue, p.CorrelID).Messages
+	}
+	return waiting >= free
 }

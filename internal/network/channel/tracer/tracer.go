@@ -86,7 +86,8 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
 	case od.UnknownDestCount == 0 && s.exceeds(t.Size, hop.Queue):
 		hop.Error = describe(mqi.MQRC_MSG_TOO_BIG_FOR_Q)
-	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
+	case isProbe(&s.md) && od.UnknownDestCount == 0 && Path{Queue: hop.Queue}.Congested(s.m):
+		// The command that follows could pause the channel.
 		hop.Error = "it has gets disabled, or is at least half full"
 	case od.UnknownDestCount == 0 && s.isFull(hop.Queue):
 		hop.Error = describe(mqi.MQRC_Q_FULL)
