@@ -111,6 +111,9 @@ func (c *Conn) event(rc mqi.RC) mqi.Event {
 
 // inhibited raises Put Inhibited or Get Inhibited.
 func (c *Conn) inhibited(name string, rc mqi.RC) {
+	if c.probing.Load() == probingAgain {
+		return
+	}
 	e := c.event(rc)
 	e.QName = name
 	c.m.RaiseEvent(e)
@@ -118,6 +121,9 @@ func (c *Conn) inhibited(name string, rc mqi.RC) {
 
 // openRefused raises the event of a name that could not be resolved.
 func (c *Conn) openRefused(od *mqi.OD, rc mqi.RC) {
+	if c.probing.Load() == probingAgain {
+		return
+	}
 	e := c.event(rc)
 	e.QName, e.ObjectQMgr = mqi.Cut(od.ObjectName, mqi.MQ_Q_NAME_LENGTH), mqi.Cut(od.ObjectQMgrName, mqi.MQ_Q_MGR_NAME_LENGTH)
 	c.m.events.OpenFailed(e, od)

@@ -23,6 +23,8 @@ type report struct {
 
 	held   bool   // it comes from the staging queue
 	outage mqi.RC // why a held report must stay there
+
+	refusedBefore bool // a lack of authority has been logged already
 }
 
 // reportData is how much of the message a report with data carries.

@@ -69,6 +69,9 @@ func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	if who.GroupsUnknown {
 		return mqi.MQRC_SECURITY_ERROR
 	}
+	if r.refusedBefore {
+		return mqi.MQRC_NOT_AUTHORIZED
+	}
 	e := mqi.Event{Qualifier: mqi.MQRQ_OPEN_NOT_AUTHORIZED, Options: mqi.MQOO_OUTPUT, ObjectType: mqi.MQOT_Q, QName: r.queue,
 		ObjectQMgr: r.qmgr, ApplName: m.opt.Name, ApplType: mqi.MQAT_QMGR}
 	m.access.Deny(&access.Denial{Op: op, Need: *n, Lacks: lacks, By: by, User: who.User, Event: e})

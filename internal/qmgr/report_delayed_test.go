@@ -63,7 +63,7 @@ func TestOwnRecordsNeedNoLookup(t *testing.T) {
 	r.ok("SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('clerk') AUTHADD(PUT)")
 	r.ok("SET AUTHREC OBJTYPE(RQMNAME) PROFILE(FAR) PRINCIPAL('clerk') AUTHADD(PUT)")
 	stallDirectory(t, r)
-	if rc := r.m.MayPutAs("test", "clerk", "ORDERS", ""); rc != 0 {
+	if rc := r.c.MayPutAs("test", "clerk", "ORDERS", ""); rc != 0 {
 		t.Errorf("reason %d", rc)
 	}
 	od := mqi.DefaultOD()

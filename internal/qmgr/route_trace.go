@@ -18,7 +18,15 @@ const (
 	probingNothing int32 = iota
 	probingName          // see Probe
 	probingRoute         // see ProbeRoute
+	probingAgain         // see TryAgain
 )
+
+// TryAgain runs a put that has failed before, so that its refusal raises no further event.
+func (c *Conn) TryAgain(call func() mqi.RC) mqi.RC {
+	c.probing.Store(probingAgain)
+	defer c.probing.Store(probingNothing)
+	return call()
+}
 
 // Probe runs a call whose caller has an alternative if the object does not exist, so that 2085 is not reported as a refusal.
 func (c *Conn) Probe(call func() error) error {

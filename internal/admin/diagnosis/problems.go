@@ -20,6 +20,7 @@ const (
 	shortBuffer   = "Buffer too short"
 	poisonMessage = "Poison message"
 	heldUp        = "Held up"
+	halfFull      = "Half full"
 	unavailable   = "Unavailable"
 	discarded     = "Discarded"
 	expired       = "Expired"
@@ -132,7 +133,7 @@ var problems = []remedy{
 
 	{"a-channel-does-not-run", names{retrying, stopped, paused}, names{"ChannelNotConnecting", "TransmissionQueueStalled"}},
 	{"a-batch-is-in-doubt", names{batchInDoubt}, names{"ChannelInDoubt"}},
-	{"a-system-queue-is-blocked", names{heldUp, unavailable}, names{"IntraGroupQueuingStalled"}},
+	{"a-system-queue-is-blocked", names{heldUp, halfFull, unavailable}, names{"IntraGroupQueuingStalled"}},
 	{"a-cluster-is-misconfigured", names{NotInCluster, ClusterWarning}, nil},
 	{"a-queue-manager-does-not-report", names{NoCommandServer, PartialReport}, nil},
 

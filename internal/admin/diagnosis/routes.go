@@ -98,7 +98,7 @@ func WaitingMembers(m *qmgr.Manager) string {
 		return ""
 	}
 	var parts []string
-	waiting := func(member string) int { return m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages }
+	waiting := func(member string) int { return waitingFor(m, member) }
 	removed, leader := group.Removed()
 	for _, member := range removed {
 		if n := waiting(member); n > 0 {
@@ -108,7 +108,8 @@ func WaitingMembers(m *qmgr.Manager) string {
 	active := slices.DeleteFunc(append(group.Peers(), m.Name()), group.IsAbsent)
 	for _, member := range group.Peers() {
 		if n := waiting(member); n > 0 && !slices.Contains(active, member) {
-			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
+			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active (qmgrd messages count %s %s --destination @%[2]s "+
+				"selects them, also with move or delete)", n, member, m.Name(), xmitq.IGQQueue))
 		}
 	}
 	format := "%d wait for member %s, which does not respond or has a full queue that holds up all others, or is only busy " +
@@ -117,11 +118,37 @@ func WaitingMembers(m *qmgr.Manager) string {
 		format = "%d are for the active member %s"
 	}
 	for _, member := range active {
-		if n := waiting(member); n > 0 {
+		switch n, obstacle := waiting(member), group.Obstacle(); {
+		case n == 0:
+		case member != m.Name():
 			parts = append(parts, fmt.Sprintf(format, n, member))
+		case obstacle != "":
+			parts = append(parts, fmt.Sprintf("%d wait for this member, because %s", n, obstacle))
+		default:
+			parts = append(parts, fmt.Sprintf("%d are for this member, which is delivering them", n))
 		}
 	}
 	return strings.Join(parts, "; ")
+}
+
+// waitingFor counts the messages for one member on the group's transmission queue.
+func waitingFor(m *qmgr.Manager, member string) int {
+	return m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages
+}
+
+// waitingForAbsent counts the messages on the group's transmission queue whose members are stopped, have failed or were removed.
+func waitingForAbsent(m *qmgr.Manager) (n int) {
+	group := m.Group()
+	removed, _ := group.Removed()
+	for _, member := range removed {
+		n += waitingFor(m, member)
+	}
+	for _, member := range group.Peers() {
+		if group.IsAbsent(member) {
+			n += waitingFor(m, member)
+		}
+	}
+	return n
 }
 
 // whyNotDeadLettered is for the messages of a removed member, which only the group's leader takes.

@@ -39,6 +39,9 @@ func (s *Service) IsAbsent(member string) bool {
 	return s.loaded.Load() && s.isPeer(member) && s.manager.QmgrDef().Get("IGQ") == "ENABLED" && !s.has(sharing.Active, member) && s.Usable() == nil
 }
 
+// Obstacle implements qmgr.Sharing.
+func (s *Service) Obstacle() string { return s.agent.Obstacle() }
+
 // CheckQueue implements qmgr.Sharing.
 func (s *Service) CheckQueue(d *objdef.Def) error {
 	if !qmgr.IsShared(d) {

@@ -21,11 +21,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// The retry schedule is IBM MQ's. A change to a queue or to the queue manager ends a wait early.
 const (
-	shortRetries  = 10
-	shortInterval = 60 * time.Second
-	longInterval  = 1200 * time.Second
+	// retryInterval follows a message that can be neither delivered nor dead-lettered. It is short because all messages for this member
+	// wait meanwhile, and no signal says that a queue has drained. A change to a queue or to the queue manager ends the wait early.
+	retryInterval = 3 * time.Second
 
 	startInterval  = 20 * time.Millisecond
 	outageInterval = 250 * time.Millisecond
@@ -42,12 +41,14 @@ type Agent struct {
 	user           string
 	configured     func() bool
 	manager        *qmgr.Manager
-	turn           chan struct{} // full while conn, batchLimit, undecided, full and stranded are in use
+	turn           chan struct{} // full while conn, batchLimit, undecided, refused, full and stranded are in use
 	conn           *qmgr.Conn
 	batchLimit     uint64
 	undecided      *backend.Pending // the last commit, if it gave 2549
+	refused        mqi.ID           // the MsgId, on the transmission queue, of the last message that a destination has refused
 	full           mover.Blockages
-	stranded       map[string]string // by removed member, the cause that was last logged
+	stranded       map[string]string      // by removed member, the cause that was last logged
+	obstacle       atomic.Pointer[string] // see Obstacle
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
@@ -64,6 +65,14 @@ func (a *Agent) Wake() { a.arrived.Raise() }
 
 // Retry tells the agent that the cause of a failure may be gone.
 func (a *Agent) Retry() { a.retry.Raise() }
+
+// Obstacle returns why the agent's last attempt has failed, or "" if a message has moved since then or none waits.
+func (a *Agent) Obstacle() string {
+	if why := a.obstacle.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
 
 // Start implements qmgr.Component.
 func (a *Agent) Start(ctx context.Context, m *qmgr.Manager) error {
@@ -93,6 +102,7 @@ func (a *Agent) run(ctx context.Context) {
 	for logged := ""; ctx.Err() == nil; {
 		a.turn <- struct{}{}
 		err := a.drain(ctx, time.Time{})
+		a.noteObstacle(err)
 		a.endTurn()
 		switch class := mover.ClassOf(err); {
 		case err == nil:
@@ -110,7 +120,8 @@ func (a *Agent) run(ctx context.Context) {
 				a.manager.Log().Error().Str(obs.FieldAMQ, "AMQ8598E").Err(err).
 					Msgf("the intra-group queuing agent is retrying; its messages stay on %s", xmitq.IGQQueue)
 			}
-			interval := retryInterval(a.Retries.Add(1))
+			a.Retries.Add(1)
+			interval := retryInterval
 			if class == mover.NoStorage { // nothing signals that space is free again
 				a.disconnect()
 				interval = outageInterval
@@ -120,11 +131,13 @@ func (a *Agent) run(ctx context.Context) {
 	}
 }
 
-func retryInterval(failures int64) time.Duration {
-	if failures <= shortRetries {
-		return shortInterval
+// noteObstacle records the result of an attempt.
+func (a *Agent) noteObstacle(err error) {
+	if err == nil {
+		a.obstacle.Store(nil)
+		return
 	}
-	return longInterval
+	a.obstacle.Store(new(err.Error()))
 }
 
 func (a *Agent) endTurn() { <-a.turn }

@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	errCongested       = errors.New("the destination queue is full")
+	errCongested       = errors.New("is full")
 	errNotDeadLettered = errors.New("it cannot be dead-lettered")
 )
 
@@ -60,6 +60,7 @@ func (b *batch) run(ctx context.Context) (err error) {
 			b.batchLimit = min(2*b.batchLimit, batchMessages)
 			b.Delivered.Add(b.delivered)
 			b.Undelivered.Add(b.undelivered)
+			b.noteObstacle(nil)
 		}
 	}
 	if err != nil {
@@ -83,13 +84,13 @@ func (b *batch) move(ctx context.Context) error {
 	}
 	header.MD.Expiry = m.MD.Expiry
 	to := destination(&header)
-	switch rc := b.put(ctx, header, body); {
+	switch rc := b.attempt(ctx, m.MD.MsgID, header, body); {
 	case rc == 0:
 		b.delivered++
 		b.full.Accepted(to)
 		return nil
 	case b.waitsFor(b.conn.FailedPut(to, rc, len(body))):
-		return errCongested
+		return fmt.Errorf("queue %s %w", header.RemoteQName, errCongested)
 	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
 	default:
@@ -109,11 +110,23 @@ func (b *batch) refusal(h *xmitq.Header) mqi.RC {
 		return mqi.MQRC_UNKNOWN_REMOTE_Q_MGR
 	}
 	for _, user := range checkedUsers(b.manager.QmgrDef(), h.MD.UserIdentifier) {
-		if rc := b.manager.MayPutAs("intra-group queuing", user, h.RemoteQName, h.RemoteQMgrName); rc != 0 {
+		if rc := b.conn.MayPutAs("intra-group queuing", user, h.RemoteQName, h.RemoteQMgrName); rc != 0 {
 			return rc
 		}
 	}
 	return 0
+}
+
+// attempt puts a message. Only its first refusal raises an event or is logged as a lack of authority, because retries are frequent.
+func (b *batch) attempt(ctx context.Context, id mqi.ID, h xmitq.Header, body []byte) mqi.RC {
+	if id == b.refused && !id.IsZero() {
+		return b.conn.TryAgain(func() mqi.RC { return b.put(ctx, h, body) })
+	}
+	rc := b.put(ctx, h, body)
+	if rc != 0 && !mover.Classify(rc).MustWait() && b.member == b.manager.Name() {
+		b.refused = id
+	}
+	return rc
 }
 
 func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
