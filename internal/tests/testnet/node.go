@@ -62,6 +62,8 @@ type Options struct {
 // on the test's goroutine.
 type Node struct {
 	Name, Addr, DataDir string
+	// OpenGroup joins a queue-sharing group within Simulate. qsgtest.StartSimulated sets it.
+	OpenGroup daemon.GroupOpener
 
 	t          testing.TB
 	opt        Options

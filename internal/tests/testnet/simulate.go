@@ -34,7 +34,8 @@ type machine struct {
 var machines sync.Map
 
 // Simulate runs a test in virtual time, in parallel with others. Its nodes, links and clients use a network in memory, so a wait for a
-// timer costs almost nothing. The test cannot use subtests, child processes, LISTENER objects, groups or replication.
+// timer costs almost nothing. The test cannot use subtests, child processes, LISTENER objects or replication. For a queue-sharing
+// group, see qsgtest.StartSimulated.
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -113,5 +114,6 @@ func (n *Node) serveInProcess(ctx context.Context, ready func()) (err error) {
 		return err
 	}
 	defer sim.Admin.Close()
-	return daemon.Simulate(ctx, daemon.Options{Name: n.Name, DataDir: n.DataDir, Log: &n.log, LogLevel: zerolog.InfoLevel}, sim)
+	options := daemon.Options{Name: n.Name, DataDir: n.DataDir, Log: &n.log, LogLevel: zerolog.InfoLevel, OpenGroup: n.OpenGroup}
+	return daemon.Simulate(ctx, options, sim)
 }

@@ -36,6 +36,11 @@ func Start(t testing.TB, members ...*testnet.Node) {
 		n.Start()
 		n.WaitFor("DISPLAY GROUP", "STATUS(ACTIVE)")
 	}
+	enableIGQ(members)
+}
+
+// enableIGQ defines the structure APP and the shared transmission queue, and makes each member use that queue.
+func enableIGQ(members []*testnet.Node) {
 	members[0].MQSC(`DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)
 DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(APP) USAGE(XMITQ) SHARE DEFSOPT(SHARED) REPLACE`)
 	for _, n := range members {
