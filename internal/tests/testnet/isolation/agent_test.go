@@ -6,11 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // Each obstacle lasts long enough for any retry schedule to slow down. B has no DEADQ, unless a row gives it one.
 func TestIntraGroupMessagesMoveSoonAfterTheirObstacleHasGone(t *testing.T) {
+	testtier.Long(t)
 	drain := func(queue string) func(*testnet.Node) { return func(b *testnet.Node) { b.Drain(queue) } }
 	run := func(command string) func(*testnet.Node) { return func(b *testnet.Node) { b.MQSC("%s", command) } }
 	for _, c := range []struct {

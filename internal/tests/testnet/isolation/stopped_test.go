@@ -168,6 +168,7 @@ func numbered(n int) (texts []string) {
 }
 
 func TestBacklogOfOneMemberDoesNotHideTheOthers(t *testing.T) {
+	testtier.Long(t)
 	for name, build := range map[string]func(*testing.T) network{clusterQueue: cluster("DIRECT"), groupQueue: group} {
 		t.Run(name, func(t *testing.T) {
 			testnet.Simulate(t, func(t *testing.T) {
