@@ -61,7 +61,7 @@ func (s *security) callTLS(ctx context.Context, label string) (*tls.Config, erro
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	settings, err := s.keys.Issuer(s.cfg.HTTPSKeyStore)
+	settings, err := s.keys.Issuer(*cmp.Or(s.callTrust.Load(), &s.cfg.HTTPSKeyStore))
 	if err != nil || label == "" {
 		return settings, err
 	}
@@ -71,4 +71,17 @@ func (s *security) callTLS(ctx context.Context, label string) (*tls.Config, erro
 	}
 	settings.Certificates = []tls.Certificate{own}
 	return settings, nil
+}
+
+// reloadCallTrust reads HTTPSKeyStore from qm.ini again. If that names an unusable file, calls keep the earlier setting.
+func (s *security) reloadCallTrust() (warnings []string) {
+	cfg, err := config.Read(s.dir, s.opt.containerConfig()...)
+	if err == nil && cfg.HTTPSKeyStore != "" {
+		_, err = s.keys.Issuer(cfg.HTTPSKeyStore)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("HTTPREQ nodes keep their earlier HTTPSKeyStore: %v", err)}
+	}
+	s.callTrust.Store(&cfg.HTTPSKeyStore)
+	return nil
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -85,7 +86,7 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 // countFailedHandshake ignores the generated certificate, because a browser abandons handshakes with it even after
 // its user has accepted it.
 func (d *daemon) countFailedHandshake(c net.Conn, state http.ConnState) {
-	if state != http.StateClosed || !d.security.keys.Loaded() {
+	if state != http.StateClosed || !d.security.keys.Serves() {
 		return
 	}
 	if err := tlsconfig.HandshakeError(c); err != nil {
@@ -123,7 +124,7 @@ func (d *daemon) httpsConfig(host string) (*tls.Config, error) {
 		d.security.keys.WatchGenerated(cert.Leaf)
 		return cert, nil
 	})
-	if !d.security.keys.Loaded() {
+	if !d.security.keys.Serves() {
 		if _, err := generated(); err != nil {
 			return nil, err
 		}
@@ -135,7 +136,22 @@ func (d *daemon) httpsConfig(host string) (*tls.Config, error) {
 
 // logHTTPSCertificate logs the fingerprint of the queue manager's own certificate, so that the user of a context can verify it.
 func (s *security) logHTTPSCertificate() {
-	if cert, _, err := s.keys.Identity(""); err == nil && s.servesHTTPS.Load() {
-		s.log.Info().Msgf("HTTPS uses the queue manager's certificate with SHA-256 fingerprint %s", tlsconfig.Fingerprint(&cert))
+	if cert, _ := s.keys.OfPorts(); cert != nil && s.servesHTTPS.Load() {
+		s.log.Info().Msgf("HTTPS uses the queue manager's certificate with SHA-256 fingerprint %s", tlsconfig.Fingerprint(cert))
 	}
+}
+
+// warnOfPortCertificate returns a warning if the ports have changed to another certificate than the one with a label, or than the
+// generated one if the label is blank. A renewal keeps its label.
+func (s *security) warnOfPortCertificate(before string) []string {
+	cert, label := s.keys.OfPorts()
+	if cert == nil || label == before || before == "" && !s.servesHTTPS.Load() {
+		return nil
+	}
+	ports := "listeners now present"
+	if s.servesHTTPS.Load() {
+		ports = "the HTTPS port and listeners now present"
+	}
+	return []string{fmt.Sprintf("%s certificate %s instead of %s; callers that trust only the earlier one will refuse it",
+		ports, label, cmp.Or(before, "the generated one"))}
 }

@@ -30,6 +30,7 @@ type security struct {
 	keysRead    chan struct{} // closed after the first attempt
 	keyCheck    keyCheck
 	servesHTTPS atomic.Bool
+	callTrust   atomic.Pointer[string] // HTTPSKeyStore at the last refresh; nil before the first
 	usersRead   atomic.Pointer[usersReading]
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]

@@ -3,6 +3,7 @@ package daemon
 import (
 	"os"
 	"os/user"
+	"slices"
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -30,7 +31,9 @@ func (h securityHost) Users() (*auth.Users, error) {
 func (h securityHost) ReloadTLS() ([]string, error) {
 	defer h.s.compareCertificates()
 	before := h.s.keys.Presented()
+	_, labelOfPorts := h.s.keys.OfPorts()
 	warnings, err := h.s.loadKeys()
+	warnings = slices.Concat(warnings, h.s.warnOfPortCertificate(labelOfPorts), h.s.reloadCallTrust())
 	return append(warnings, tlsconfig.Changes(before, h.s.keys.Presented())...), err
 }
 

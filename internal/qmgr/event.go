@@ -34,7 +34,7 @@ func (m *Manager) RaiseEvent(e mqi.Event) { m.events.Raise(e) }
 // ownHead is the descriptor of a message the queue manager makes itself, with the defaults of the queue it is for.
 func (m *Manager) ownHead(queue, format string) (*msghead.Head, mqi.RC) {
 	now := m.opt.Clock.Now()
-	h := &msghead.Head{MD: mqi.EventMD(m.opt.Name, m.ccsid()), PutNanos: now.UnixNano()}
+	h := &msghead.Head{MD: mqi.EventMD(m.opt.Name, m.ccsid()), Serial: m.newSerial(), PutNanos: now.UnixNano()}
 	md := &h.MD
 	md.MsgID = m.newID("AMQ ")
 	md.Format = format

@@ -40,7 +40,7 @@ func (g *getting) moveOn(msg *readMsg, fits bool) mqi.RC {
 
 // fillResult fills what the caller gets.
 func (g *getting) fillResult(f *found, msg *readMsg, out *shaped) ([]byte, int, error) {
-	*g.md = out.md
+	*g.md, g.c.gotSerial = out.md, msg.head.Serial
 	if g.h.opts&mqi.MQOO_SAVE_ALL_CONTEXT != 0 && !g.tooSmall(len(out.data)) {
 		g.h.saved = &savedContext{md: msg.head.MD, valid: !g.browse}
 	}

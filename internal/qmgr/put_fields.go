@@ -16,6 +16,9 @@ import (
 // fillHead starts the header of a new message from the caller's descriptor, sets its context and checks it.
 func (c *Conn) fillHead(head *msghead.Head, h *handle, md *mqi.MD, pmo *mqi.PMO, now time.Time) (warn, fail mqi.RC) {
 	*head = msghead.Head{MD: *md}
+	if h.topic == nil { // the copies of a publication get theirs when they are made
+		head.Serial = c.serialForPut()
+	}
 	if pmo.Options&mqi.MQPMO_MD_FOR_OUTPUT_ONLY != 0 {
 		head.MD = mqi.DefaultMD()
 		head.MD.Version = md.Version

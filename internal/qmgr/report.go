@@ -70,7 +70,7 @@ func (m *Manager) reports(h *msghead.Head, body []byte, want, full, feedback int
 	if md.Report&want == 0 || md.ReplyToQ == "" {
 		return nil
 	}
-	r := &report{head: &msghead.Head{MD: mqi.DefaultMD()}, queue: md.ReplyToQ, qmgr: md.ReplyToQMgr}
+	r := &report{head: &msghead.Head{MD: mqi.DefaultMD(), Serial: m.newSerial()}, queue: md.ReplyToQ, qmgr: md.ReplyToQMgr}
 	to := &r.head.MD
 	to.MsgType = mqi.MQMT_REPORT
 	to.Feedback = feedback

@@ -125,7 +125,7 @@ func (c *Conn) sendHeldReport(md *mqi.MD, body []byte, d *delaymsg.Header) error
 	}
 	defer c.verb.Unlock()
 	now, u := c.m.opt.Clock.Now(), c.begun()
-	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
+	head := &msghead.Head{MD: *md, Serial: c.m.newSerial(), PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
 	head.MD.BackoutCount = 0
 	r := &report{head: head, body: body, queue: d.Queue, qmgr: d.QMgr, held: true, checked: authorized}
 	if c.m.sendReport(u, r); r.outage != 0 {

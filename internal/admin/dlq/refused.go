@@ -6,19 +6,42 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
-// A letter that was refused for lack of authority must not reach a queue of its sender's choice with the operator's authority,
-// unless the operator has selected it by that reason or by its identifier.
+// Some letters are delivered only if the operator has selected them by their reason or by their identifier. One that was refused for
+// lack of authority must not reach a queue of its sender's choice with the operator's authority. An HTTP request that may have taken
+// effect must not be repeated by accident.
 
-var errRefused = errors.New("the sender was not authorized for the destination (2035 MQRC_NOT_AUTHORIZED); " +
-	"to deliver such a message, select it by that reason or by its message identifier")
+var (
+	errRefused = errors.New("the sender was not authorized for the destination (2035 MQRC_NOT_AUTHORIZED); " +
+		"to deliver such a message, select it by that reason or by its message identifier")
+	errMayRepeat = errors.New("the HTTP request may have taken effect (2362 MQRC_BACKOUT_THRESHOLD_REACHED); " +
+		"to send it again, select it by that reason or by its message identifier")
+)
 
 func (d *deadMessage) wasRefused() bool { return d.dlh.Reason == mqi.MQRC_NOT_AUTHORIZED }
 
-// selectsRefused reports whether the rule names the reason 2035.
-func (r *deadRule) selectsRefused() bool {
-	return r.patterns["REASON"] == strconv.Itoa(mqi.MQRC_NOT_AUTHORIZED)
+// mayHaveTakenEffect reports whether the letter is an HTTP request that has been sent.
+func (d *deadMessage) mayHaveTakenEffect() bool {
+	return d.dlh.Reason == mqi.MQRC_BACKOUT_THRESHOLD_REACHED && d.dlh.Format == objdef.HTTPRequestFormat
+}
+
+// selects reports whether the rule names the letter's reason.
+func (r *deadRule) selects(d *deadMessage) bool {
+	return r.patterns["REASON"] == strconv.Itoa(int(d.dlh.Reason))
+}
+
+// withholds reports whether the rule would deliver a letter that it has not selected. afterAnother says that an earlier rule would have.
+func (r *deadRule) withholds(d *deadMessage, afterAnother bool) bool {
+	discards := afterAnother && r.action == deadDiscard
+	switch {
+	case r.selects(d):
+		return false
+	case d.mayHaveTakenEffect(): // without its header, it could be moved to the queue of requests
+		return r.action == deadRetry || r.action == deadForward && r.noHeader || discards
+	}
+	return d.wasRefused() && (r.followsMessage() || discards)
 }
 
 // followsMessage reports whether the message chooses where the rule puts it.

@@ -32,7 +32,7 @@ func (k *Keys) Expiries() (list []Expiry) {
 	if r != nil {
 		list = append(r.ownExpiries(), r.trustedExpiries()...)
 	}
-	if cert := k.generated.Load(); cert != nil && !r.hasCertificate() {
+	if cert := k.generated.Load(); cert != nil && !k.Serves() {
 		list = append(list, Expiry{GeneratedLabel, auth.SubjectOf(cert).String(), cert.NotAfter})
 	}
 	return list

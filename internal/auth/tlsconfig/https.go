@@ -9,9 +9,11 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
@@ -29,16 +31,36 @@ func (k *Keys) HTTPS(fallback func() (*tls.Certificate, error)) *tls.Config {
 		ring, rules := k.httpsRing(true), k.serviceRules()
 		config := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
 			SessionTicketsDisabled: true, VerifyConnection: rules.verifier(ring)}
-		if ring.hasCertificate() || len(k.issuersOfLogins()) > 0 {
+		if ring.serving != nil || len(k.issuersOfLogins()) > 0 {
 			config.ClientAuth, config.ClientCAs = tls.VerifyClientCertIfGiven, ring.trust
 		}
-		if !ring.hasCertificate() {
+		if ring.serving == nil {
 			config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return fallback() }
 			return rules.restrict(config, nil, hello)
 		}
-		config.Certificates = []tls.Certificate{*ring.standard}
-		return rules.restrict(config, ring.standard, hello)
+		config.Certificates = []tls.Certificate{*ring.serving}
+		return rules.restrict(config, ring.serving, hello)
 	}}
+}
+
+// OfPorts returns the default certificate of ports and its label. It returns nil if the key repository has none for a server.
+func (k *Keys) OfPorts() (cert *tls.Certificate, label string) {
+	ring := k.ring.Load()
+	if ring == nil || ring.serving == nil {
+		return nil, ""
+	}
+	labels := slices.Sorted(maps.Keys(ring.byLabel))
+	i := slices.IndexFunc(labels, func(l string) bool { return ring.byLabel[l] == ring.serving })
+	if i < 0 {
+		return ring.serving, ""
+	}
+	return ring.serving, labels[i]
+}
+
+// Serves reports whether the key repository has a default certificate for ports.
+func (k *Keys) Serves() bool {
+	ring := k.ring.Load()
+	return ring != nil && ring.serving != nil
 }
 
 // Fingerprint is the SHA-256 of a certificate, as openssl and browsers show it.

@@ -34,6 +34,7 @@ import (
 type keyring struct {
 	byLabel  map[string]*tls.Certificate // labels in small letters
 	standard *tls.Certificate
+	serving  *tls.Certificate // the default of ports; nil if all certificates are only for clients
 	trust    *x509.CertPool
 	trusted  []*x509.Certificate // the contents of trust
 	crls     []*crl
@@ -80,20 +81,27 @@ func (k *Keys) Trusts() bool { return k.ring.Load() != nil }
 
 func (r *keyring) hasCertificate() bool { return r != nil && len(r.byLabel) > 0 }
 
-// choose sets the certificate of channels without CERTLABL: the queue manager's, else the one chosen before, else the first by name
-// that is valid now and is not the CA of another, else the first.
+// choose sets the certificate of channels without CERTLABL: the queue manager's, else the one chosen before, else the first by name.
+// Ports have the same rules, but their choice by name leaves out the certificates that are only for clients.
 func (r *keyring) choose(label string) {
-	if r.standard = cmp.Or(r.byLabel[strings.ToLower(label)], r.marked, r.standard); r.standard != nil {
-		return
-	}
+	named := cmp.Or(r.byLabel[strings.ToLower(label)], r.marked)
+	r.standard = cmp.Or(named, r.standard, r.firstByName(func(*x509.Certificate) bool { return true }))
+	r.serving = cmp.Or(named, r.serving, r.firstByName(func(c *x509.Certificate) bool { return !isOnlyForClients(c) }))
+}
+
+// firstByName returns the first eligible certificate that is valid now and is not the CA of another, else the first eligible one, or nil.
+func (r *keyring) firstByName(eligible func(*x509.Certificate) bool) (first *tls.Certificate) {
 	for _, l := range slices.Sorted(maps.Keys(r.byLabel)) {
 		pair := r.byLabel[l]
-		if now := clock.Real().Now(); now.Before(pair.Leaf.NotAfter) && !now.Before(pair.Leaf.NotBefore) && !r.issuedAnother(pair.Leaf) {
-			r.standard = pair
-			return
+		if !eligible(pair.Leaf) {
+			continue
 		}
-		r.standard = cmp.Or(r.standard, pair)
+		if now := clock.Real().Now(); now.Before(pair.Leaf.NotAfter) && !now.Before(pair.Leaf.NotBefore) && !r.issuedAnother(pair.Leaf) {
+			return pair
+		}
+		first = cmp.Or(first, pair)
 	}
+	return first
 }
 
 func (r *keyring) issuedAnother(ca *x509.Certificate) bool {

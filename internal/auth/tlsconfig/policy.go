@@ -40,6 +40,17 @@ func (r *keyring) certificate(channel, label string) (*tls.Certificate, error) {
 	return nil, fmt.Errorf("channel %s: there is no certificate CERTLABL(%s)", channel, label)
 }
 
+// serverCertificate is certificate for an inbound connection.
+func (r *keyring) serverCertificate(channel, label string) (*tls.Certificate, error) {
+	switch {
+	case label != "" || !r.hasCertificate():
+		return r.certificate(channel, label)
+	case r.serving == nil:
+		return nil, errors.New("the queue manager's certificates are only for clients: add one for servers, or name one in CERTLABL")
+	}
+	return r.serving, nil
+}
+
 // Server returns the configuration for an inbound connection. policyOf is called if the peer names a channel by SNI.
 // A peer certificate is verified if one is sent; Policy.Check decides later whether one was required.
 func (k *Keys) Server(policyOf func(channel string) Policy) *tls.Config {
@@ -66,7 +77,7 @@ func (k *Keys) server(channelOf func(serverName string) (string, bool), policyOf
 			preferSuite(hi, spec)
 		}
 		ring := k.ring.Load()
-		cert, err := ring.certificate(name, p.CertLabel)
+		cert, err := ring.serverCertificate(name, p.CertLabel)
 		if err != nil {
 			return nil, err
 		}

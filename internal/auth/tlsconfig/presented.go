@@ -25,10 +25,10 @@ type Certificate struct {
 // Presented lists the certificates in effect, by label.
 func (k *Keys) Presented() (list []Certificate) {
 	r := k.ring.Load()
+	if cert := k.generated.Load(); cert != nil && !k.Serves() {
+		list = append(list, describe(GeneratedLabel, cert, false))
+	}
 	if !r.hasCertificate() {
-		if cert := k.generated.Load(); cert != nil {
-			list = append(list, describe(GeneratedLabel, cert, false))
-		}
 		return list
 	}
 	for _, label := range slices.Sorted(maps.Keys(r.byLabel)) {

@@ -49,3 +49,9 @@ func allowsClientAuth(cert *x509.Certificate) bool {
 	return len(cert.ExtKeyUsage)+len(cert.UnknownExtKeyUsage) == 0 ||
 		slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageClientAuth) || slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
+
+// isOnlyForClients reports whether a certificate's extended key usage allows calling, but not serving.
+func isOnlyForClients(cert *x509.Certificate) bool {
+	has := func(usage x509.ExtKeyUsage) bool { return slices.Contains(cert.ExtKeyUsage, usage) }
+	return has(x509.ExtKeyUsageClientAuth) && !has(x509.ExtKeyUsageServerAuth) && !has(x509.ExtKeyUsageAny)
+}

@@ -7,6 +7,10 @@ type Sample struct {
 	Labels     []string
 	Values     []string
 	Value      float64
+
+	// Buckets makes the sample a histogram of Count observations, whose sum is Value. It has the number of those up to each bound.
+	Buckets map[float64]uint64
+	Count   uint64
 }
 
 // Source gives the figures of a part of the manager. It is asked at each scrape and must not wait.

@@ -14,11 +14,15 @@ import (
 // the moment of the put, and when the message expires.
 type Head struct {
 	MD       mqi.MD
-	Deliver  uint8 // delivery priority
-	PutNanos int64 // Unix
-	Expire   int64 // Unix milliseconds, 0 never
+	Deliver  uint8  // delivery priority
+	Serial   uint32 // tells apart messages with equal descriptors; 0 if the message was put by 0.11.0 or earlier
+	PutNanos int64  // Unix
+	Expire   int64  // Unix milliseconds, 0 never
 	Props    []byte
 }
+
+// FailedRequest is the bit of Serial that marks the dead letter of an HTTP request, as the queue manager has written it.
+const FailedRequest = 1 << 31
 
 // The encoding: a fixed part (version, delivery priority, backout count, times, numbers, identifiers), then character
 // fields as length and bytes. Version 1. A later version adds behind, and readers accept what they know.
@@ -62,7 +66,7 @@ func Append(b []byte, h *Head) []byte {
 	b = le.AppendUint64(b, uint64(h.PutNanos))
 	b = le.AppendUint64(b, uint64(h.Expire))
 	for _, v := range [...]int32{md.Version, md.Report, md.MsgType, md.Feedback, md.Encoding, md.CodedCharSetID,
-		md.Priority, md.Persistence, md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags, md.OriginalLength, 0} {
+		md.Priority, md.Persistence, md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags, md.OriginalLength, int32(h.Serial)} {
 		b = le.AppendUint32(b, uint32(v))
 	}
 	b = append(b, md.MsgID[:]...)
@@ -106,7 +110,7 @@ func (h *Head) Decode(b []byte, texts bool, like *Head) error {
 	md.Version, md.Report, md.MsgType, md.Feedback = number(0), number(1), number(2), number(3)
 	md.Encoding, md.CodedCharSetID, md.Priority, md.Persistence = number(4), number(5), number(6), number(7)
 	md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags = number(8), number(9), number(10), number(11)
-	md.OriginalLength = number(12) // number 13 is reserved
+	md.OriginalLength, h.Serial = number(12), uint32(number(13))
 	md.MsgID = mqi.ID(b[FixedSize:])
 	md.CorrelID = mqi.ID(b[FixedSize+24:])
 	md.GroupID = mqi.ID(b[FixedSize+48:])

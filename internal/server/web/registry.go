@@ -32,6 +32,9 @@ func (c sourceCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		d := prometheus.NewDesc(s.Name, s.Help, s.Labels, nil)
 		m, err := prometheus.NewConstMetric(d, kind, s.Value, s.Values...)
+		if s.Buckets != nil {
+			m, err = prometheus.NewConstHistogram(d, s.Count, s.Value, s.Buckets, s.Values...)
+		}
 		if err != nil {
 			m = prometheus.NewInvalidMetric(d, err)
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // configuration lists what a backup holds besides the store.
-var configuration = []string{"qm.ini", "users", "service.env", "ssl", "https"}
+var configuration = []string{"qm.ini", "users", "service.env", "ssl", "https", "credentials"}
 
 // Source is the queue manager to back up.
 type Source struct {

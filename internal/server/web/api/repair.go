@@ -25,8 +25,11 @@ type Filter struct {
 // ReadsData reports whether the filter looks into messages, which MQGET cannot do.
 func (f Filter) ReadsData() bool { return f.Text != "" || f.Reason != 0 || f.Destination != "" }
 
-// SelectsRefused reports whether the filter lets a retry deliver dead letters that were refused for lack of authority.
-func (f Filter) SelectsRefused() bool { return f.MsgID != "" || f.Reason == mqi.MQRC_NOT_AUTHORIZED }
+// SelectsRefused reports whether the filter lets a retry deliver dead letters that were refused for lack of authority,
+// or HTTP requests that may have taken effect.
+func (f Filter) SelectsRefused() bool {
+	return f.MsgID != "" || f.Reason == mqi.MQRC_NOT_AUTHORIZED || f.Reason == mqi.MQRC_BACKOUT_THRESHOLD_REACHED
+}
 
 // Totals is the progress of an action on messages. In the last one, each selected message is done, failed, held, gone or untried.
 type Totals struct {
