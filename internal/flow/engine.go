@@ -65,7 +65,8 @@ type Engine struct {
 	budget *budget
 	calls  callTable
 
-	requests requestQueue // of HTTPREQ nodes
+	requests   requestQueue // of HTTPREQ nodes
+	callStates callStates
 
 	compiler *esql.Compiler // shared with scratch copies
 
@@ -103,7 +104,7 @@ func New(o Options) *Engine {
 	running, end := context.WithCancel(context.Background())
 	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
 		compiler: newCompiler(), roster: roster{},
-		requests: requestQueue{senders: map[*senders]bool{}, outcomes: map[mqi.ID]*outcome{}},
+		requests: requestQueue{senders: map[*senders]bool{}, outcomes: map[requestID]*outcome{}},
 		flows:    map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
 }
 

@@ -38,6 +38,7 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 	match := either(deferred, aggr.Aggregator.ReplyLater, aggr.Aggregator.Reply)
 	reply := aggr.Reply{MD: m.MD, Data: m.Data, Domain: m.Domain, Source: w.source}
 	err = w.aggregate(f.binding, func(state aggr.Aggregator) {
+		w.forgetTakenRecords()
 		outcome = match(state, reply, time.Duration(f.node.Int("UNKTMO"))*time.Second)
 	})
 	if err != nil {
@@ -84,6 +85,11 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 func (f *fanIn) propagate(w *worker, o *aggr.Outcome, a assembly) error {
 	outer := w.hasResult
 	defer func() { w.hasResult = outer }()
+	if o.Result != aggr.Unknown || w.origin.kind == noOrigin { // an unknown reply that has just arrived is an input like any other
+		input := w.origin
+		defer func() { w.origin = input }()
+		w.origin = w.originOfOutcome(o)
+	}
 	w.hasResult, w.result = outer || o.Result != aggr.Unknown, o.ID
 	defer w.session.causedBy(o.ID).End() // the MsgId of its stored requests, which the input message has caused
 	return w.propagate(f.node, resultTerminals[o.Result], a)

@@ -67,6 +67,9 @@ func (g *getter) handle(w *worker, a assembly) error {
 	if !found {
 		return w.propagate(g.node, "NOMSG", a)
 	}
+	if !g.node.Yes("BROWSE") {
+		w.noteRemoved(request)
+	}
 	if g.outsideSyncpoint(request) {
 		w.hadEffect = true
 		w.unrepeatable = w.unrepeatable || w.transactional

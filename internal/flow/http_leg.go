@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
@@ -26,7 +27,7 @@ func (c *caller) enqueue(w *worker, a assembly) error {
 		return err
 	}
 	record := httpcall.Record{Request: *request}
-	if control != nil {
+	if control != nil && (folder != "" || c.beforeAggrReq) {
 		record.Deadline = control.Deadline
 	}
 	id, err := c.putRecord(w, &record)
@@ -50,6 +51,36 @@ func (c *caller) enqueue(w *worker, a assembly) error {
 	}
 	w.memory.Restore(mark)
 	return w.propagate(c.node, "OUT", a)
+}
+
+// leadsToAggrReq reports whether an AGGRREQ node may record the request of a leg: one that the leg's OUT terminal leads to, with no other
+// request on the way. A COMPUTE or ROUTELBL node can continue at any label.
+func (f *flow) leadsToAggrReq(leg *node) bool {
+	var pending []*node
+	for _, w := range leg.wires["OUT"] {
+		pending = append(pending, w.target)
+	}
+	for seen := map[*node]bool{}; len(pending) > 0; pending = pending[1:] {
+		n := pending[0]
+		if n == nil || seen[n] {
+			continue
+		}
+		seen[n] = true
+		if n.Type == "AGGRREQ" {
+			return true
+		}
+		if n.Type == "COMPUTE" || n.Type == "ROUTELBL" {
+			pending = slices.AppendSeq(pending, maps.Values(f.labels))
+		}
+		for terminal, wires := range n.wires {
+			for _, w := range wires {
+				if terminal != "OUT" || !n.IsLeg() && n.Type != "MQOUTPUT" && n.Type != "MQREPLY" {
+					pending = append(pending, w.target)
+				}
+			}
+		}
+	}
+	return false
 }
 
 // putRecord queues a request, and returns its MsgId.
@@ -127,6 +158,7 @@ func (p *prepared) attachCallers() {
 	}
 	for _, c := range p.callers {
 		c.connect(&p.found)
+		c.beforeAggrReq = c.node.IsLeg() && p.leadsToAggrReq(c.node)
 	}
 	legs := p.legs()
 	if len(legs) > 0 {

@@ -107,7 +107,7 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 		r.mqsc("DISPLAY AGGRSTATUS(T)", "OPEN(0)")
 	})
 	scenario(t, "429, 503 and a refusal are retried with one key", func(r *rig) {
-		r.webPair(0)
+		r.webPair(0, webNode("A", "REPEAT(YES)"))
 		r.web.refuses()
 		r.start()
 		r.contains(r.findings(), "flow FO Flow errors", "node A", "connection refused")

@@ -81,7 +81,7 @@ func (in *httpInput) route(w *worker, c *call, terminal string) error {
 	if err = cmp.Or(err, w.begin("", false), w.admit(len(c.Body))); err != nil {
 		return err
 	}
-	w.request, w.traceContext = c.ID, c.TraceContext()
+	w.request, w.traceContext, w.origin = c.ID, c.TraceContext(), originOfWebRequest(c.Request)
 	return w.routeOnce(n, terminal, assembly{root, local, esql.NewRoot()})
 }
 

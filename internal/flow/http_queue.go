@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -35,8 +36,8 @@ type requestQueue struct {
 	queue    *qmgr.Queue      // that counts describes; nil if they must be loaded
 	counts   map[mqi.ID]int64 // by CorrelId, with the requests that are being sent
 	watching bool
-	senders  map[*senders]bool   // those that still have a goroutine
-	outcomes map[mqi.ID]*outcome // by MsgId: of the requests that senders have
+	senders  map[*senders]bool      // those that still have a goroutine
+	outcomes map[requestID]*outcome // of the requests that senders have
 }
 
 // holdsRequestsSafely reports whether only this queue manager's HTTPREQ nodes can fill a queue with that name, and only they will read it.
@@ -175,19 +176,32 @@ func (e *Engine) answerOrphansOf(node mqi.ID) {
 	for found := true; found && err == nil && e.running.Err() == nil; {
 		g := newGet(mqi.MQGMO_SYNCPOINT, mqi.ID{}, node)
 		if found, err = s.get(e.running, requestsToSend, g); found {
-			if err = s.respond(&g.MD, httpcall.Unanswered(errNodeGone), "BLOB"); err == nil {
-				err = s.commit()
-			}
+			err = s.answerOrphan(g)
 			answered += either(err == nil, 1, 0)
 		}
 	}
 	if answered > 0 {
 		e.qm.Log().Warn().Str(obs.FieldAMQ, msgWarning).Msgf("%d HTTP requests were not sent, because their HTTPREQ node "+
-			"has been removed; their responses have the status 502", answered)
+			"has been removed; their responses have the status 502, and persistent ones without a deadline are dead letters", answered)
 	}
 	if err != nil && e.running.Err() == nil {
 		e.qm.Log().Warn().Err(err).Msg("cannot answer the HTTP requests of a removed node yet")
 	}
+}
+
+// answerOrphan ends a request whose node is gone, and commits.
+func (s *session) answerOrphan(g *getRequest) error {
+	record, err := httpcall.DecodeRecord(g.MD.Format, g.Data)
+	if err != nil {
+		record = &httpcall.Record{Header: http.Header{}}
+	}
+	record.SetKey(g.MD.MsgID[:])
+	for _, write := range writesOfCall(g, record, httpcall.Result{Err: errNodeGone}, false, "BLOB") {
+		if err := write(s); err != nil {
+			return err
+		}
+	}
+	return s.commit()
 }
 
 // describeLostRequests says what becomes of the requests of a flow's nodes that are gone. It is blank if there are none.

@@ -3,9 +3,7 @@ package flow
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -21,13 +19,14 @@ import (
 
 // caller is an HTTPREQ node.
 type caller struct {
-	flow   *flow
-	node   *node
-	id     mqi.ID // the CorrelId of its requests
-	output graph.Location
-	client *httpcall.Client // set when the flow starts
-	share  *httpcall.Share
-	health callHealth
+	flow       *flow
+	node       *node
+	id         mqi.ID // the CorrelId of its requests
+	output     graph.Location
+	client     *httpcall.Client // set when the flow starts
+	*callState                  // likewise
+
+	beforeAggrReq bool // see leadsToAggrReq
 }
 
 func newCaller(f *flow, n *node) *caller {
@@ -36,29 +35,32 @@ func newCaller(f *flow, n *node) *caller {
 	return c
 }
 
-// connect gives the node its client and its share of the limits, both of the engine that will run it.
+// connect gives the node its client, of the engine that will run it.
 func (c *caller) connect(found *graph.Findings) {
 	e, n := c.flow.engine, c.node
 	places, _ := n.Places() // the flow would not start without them
-	maxLength := min(n.Int("MAXMSGL"), e.budget.calls.LongestBody())
 	c.client = httpcall.NewClient(httpcall.Node{
 		Flow: c.flow.graph.Name, Name: n.Name, Places: places, Method: n.Get("METHOD"),
 		CertLabel: n.Get("CERTLABL"), Credentials: n.Get("CREDS"),
 		Timeout:  time.Duration(n.Int("TIMEOUT")) * time.Second,
-		MaxCalls: n.Int("MAXCALLS"), MaxLength: maxLength,
+		MaxCalls: n.Int("MAXCALLS"), MaxLength: c.maxLength(), Repeat: n.Yes("REPEAT"),
 	}, e.opt.HTTP, c.flow.clock)
-	c.share = e.budget.calls.NewShare(n.Int("MAXCALLS"), maxLength, c.flow.clock)
 	if err := c.client.CheckCredentials(); err != nil {
 		found.Warnf("CREDS", n.Name, "its calls will fail: %v", err)
 	}
 }
 
-// newRequest builds a request with the trace context of the input message.
+func (c *caller) maxLength() int {
+	return min(c.node.Int("MAXMSGL"), c.flow.engine.budget.calls.LongestBody())
+}
+
+// newRequest builds a request with its key, and with the trace context of the input message.
 func (c *caller) newRequest(w *worker, a assembly) (*httpcall.Request, error) {
 	r, err := c.client.NewRequest(a.root, a.local, w.writeOptions())
 	if err != nil {
 		return nil, err
 	}
+	c.setKey(w, r)
 	r.SetTraceContext(w.traceContext)
 	if w.input != nil { // a queue manager that records no spans has not looked for a context
 		parent, state := message.UserProperty(w.input, "traceparent"), message.UserProperty(w.input, "tracestate")
@@ -74,16 +76,16 @@ func (c *caller) callAndWait(w *worker, a assembly) error {
 	if err != nil {
 		return err
 	}
-	request.SetKey(c.keyOf(w, request))
-	var response *httpcall.Response
-	w.idle(func(ctx context.Context) { response, err = c.callOnce(ctx, w, request) })
-	if !request.OnlyReads() && !errors.Is(err, httpcall.ErrNoConnection) && !httpcall.WasNotTried(err) {
+	var result httpcall.Result
+	w.idle(func(ctx context.Context) { result = c.callOnce(ctx, w, request) })
+	if !request.OnlyReads() && result.Fate != httpcall.Unsent {
 		w.hadEffect = true
 		w.unrepeatable = w.unrepeatable || w.transactional
 	}
-	if err != nil {
-		return cmp.Or(w.interrupted(), callException(err))
+	if result.Fate != httpcall.Answered {
+		return cmp.Or(w.interrupted(), callException(result))
 	}
+	response := result.Response
 	if !response.Succeeded() && !c.node.wired("ERROR") {
 		return bip(3162, "the web service answered with status %d, and the ERROR terminal is not wired", response.Status)
 	}
@@ -102,49 +104,33 @@ func (c *caller) callAndWait(w *worker, a assembly) error {
 	return w.propagate(c.node, either(response.Succeeded(), "OUT", "ERROR"), out)
 }
 
-func (c *caller) callOnce(ctx context.Context, w *worker, request *httpcall.Request) (response *httpcall.Response, err error) {
-	ctx, _, cancel := c.client.Limit(ctx, request)
-	defer cancel()
-	turn, err := c.share.Take(ctx)
+// callOnce waits for a turn, which is no part of TIMEOUT, and then makes one try.
+func (c *caller) callOnce(ctx context.Context, w *worker, request *httpcall.Request) httpcall.Result {
+	turn, err := c.share.Take(ctx, httpcall.Always)
 	if err == nil {
 		defer turn.End()
-		err = turn.Start(ctx)
+		err = turn.Start(ctx, httpcall.Always)
 	}
-	if err == nil {
-		c.health.calling.Add(1)
-		response, err = c.client.Send(ctx, request, func(_ context.Context, n int) error { return w.memory.Reserve(int64(n)) })
-		c.health.calling.Add(-1)
+	if err != nil {
+		return httpcall.Result{Err: err}
 	}
+	c.health.calling.Add(1)
+	defer c.health.calling.Add(-1)
+	ctx, _, cancel := c.client.Limit(ctx, request)
+	defer cancel()
+	began := c.flow.clock.Now()
+	result := c.client.Send(ctx, request, func(_ context.Context, n int) error { return w.memory.Reserve(int64(n)) })
 	if c.flow.abort.Err() == nil {
-		c.noteTry(response, err)
-		c.health.count(response)
+		c.noteTry(result, began)
 	}
-	return response, err
-}
-
-// keyOf returns an Idempotency-Key that is the same when a backout repeats the call. Flows often reuse a MsgId, so it depends on more.
-func (c *caller) keyOf(w *worker, r *httpcall.Request) []byte {
-	w.callsMade++
-	hash, origin := sha256.New(), cmp.Or(w.result, w.request)
-	switch {
-	case !origin.IsZero():
-		hash.Write(origin[:])
-	case w.input != nil:
-		for _, field := range [...]string{"MsgId", "CorrelId", "PutDate", "PutTime"} {
-			fmt.Fprintf(hash, "%q", message.Text(w.input, "MQMD", field))
-		}
-	default: // nothing repeats this invocation
-		fmt.Fprint(hash, c.flow.engine.newID())
-	}
-	fmt.Fprintf(hash, "%x %d %s %q", c.id[:], w.callsMade, r.Method, r.URL)
-	hash.Write(r.Body)
-	return hash.Sum(nil)[:len(mqi.ID{})]
+	return result
 }
 
 // callException nests the numbers that IBM's integration products use for a call without an answer.
-func callException(cause error) error {
+func callException(result httpcall.Result) error {
+	cause := result.Err
 	inner := bip(either(errors.Is(cause, httpcall.ErrTimeout), 3151, 3150), "%v", cause)
-	outcome := either(httpcall.WasNotTried(cause), "was not called", "did not answer")
+	outcome := either(result.Fate == httpcall.Unsent, "was not called", "did not answer")
 	middle, outer := bip(3152, "the HTTP request failed"), bip(3162, "the web service %s: %v", outcome, cause)
 	outer.Cause, middle.Cause = middle, inner
 	return outer

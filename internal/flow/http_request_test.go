@@ -26,7 +26,7 @@ type webCall struct {
 	body string
 }
 
-func (c webCall) key() string { return strings.Join(c.Header[strings.ToLower("Idempotency-Key")], ",") }
+func (c webCall) key() string { return c.Header.Get("Idempotency-Key") }
 
 func (w *web) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, _ := io.ReadAll(r.Body)

@@ -1,9 +1,7 @@
 package flow
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +13,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
-	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
@@ -29,6 +26,7 @@ import (
 
 const (
 	minRetryPause = 250 * time.Millisecond // a call ends when there is no time for this pause, and as much again for a try
+	keptBody      = 16 << 10               // of the response to a try, while the call waits for its next without memory for that
 	deliveryPause = time.Second / 2        // between the tries to put a response and commit
 )
 
@@ -50,8 +48,17 @@ type senders struct {
 // next sender finds its outcome, and does not call again.
 type outcome struct {
 	decided chan struct{}
-	write   func(*session) error // set before decided is closed; nil if a stop has left the request unanswered
-	holders int                  // guarded by requestQueue.mu
+	writes  []write // set before decided is closed; nil if a stop has left the request unanswered
+	holders int     // guarded by requestQueue.mu
+}
+
+// write adds one message or discard to the unit of work of a request. After an error it has added nothing.
+type write func(*session) error
+
+// requestID identifies a request while it is on its queue. An operator's retry has the same MsgId, but another serial.
+type requestID struct {
+	msgID  mqi.ID
+	serial mover.Serial
 }
 
 // startSenders runs a leg until its flow stops and its calls have ended.
@@ -136,7 +143,7 @@ func (s *senders) closeIdle() {
 func (s *senders) dispatch() {
 	running := s.flow.running
 	for running.Err() == nil {
-		turn, err := s.share.Take(running)
+		turn, err := s.takeTurn(running)
 		if err != nil {
 			return
 		}
@@ -148,7 +155,7 @@ func (s *senders) dispatch() {
 				return nil
 			}
 			// A running call may wait for this turn's memory, so this turn must not wait for that call once it has the memory.
-			if err := turn.Start(running); err != nil {
+			if err := turn.Start(running, httpcall.Always); err != nil {
 				return err
 			}
 			return turn.Reserve(running, size)
@@ -159,10 +166,12 @@ func (s *senders) dispatch() {
 			s.returnSession(unit)
 			turn.End()
 		}
-		if found && turn.Start(running) == nil {
+		deadline := httpcall.DeadlineOf(g.Data)
+		if found && (s.isLate(deadline) || turn.Start(running, func() bool { return !s.isLate(deadline) }) == nil) {
+			ctx := turn.GiveWayAfter(s.abort, deadline)
 			s.calls.Go(func() {
 				defer end()
-				s.serve(unit, turn, &g.Message)
+				s.serve(ctx, unit, turn, g)
 			})
 			continue
 		}
@@ -174,36 +183,71 @@ func (s *senders) dispatch() {
 	}
 }
 
-// serve ends one request. If it returns without a commit, the request goes back to its queue.
-func (s *senders) serve(unit *session, turn *httpcall.Turn, request *mover.Message) {
+// isLate reports whether the deadline of a request has passed. A zero deadline never does.
+func (s *senders) isLate(deadline time.Time) bool {
+	return !deadline.IsZero() && !s.flow.clock.Now().Before(deadline)
+}
+
+// takeTurn waits for a turn. If an overdue call holds one, it browses the node's requests for one that is still in time.
+func (s *senders) takeTurn(ctx context.Context) (*httpcall.Turn, error) {
+	var browser *session
+	browsed, found := openQueue{objdef.HTTPRequestQueue, mqi.MQOO_BROWSE}, false
+	turn, err := s.share.Take(ctx, func() bool {
+		if browser == nil {
+			browser = s.takeSession()
+		}
+		for !found {
+			g := newGet(mqi.MQGMO_BROWSE_NEXT, mqi.ID{}, s.id)
+			g.Limit = httpcall.DeadlineLength
+			if more, _ := browser.get(ctx, browsed, g); !more { // after an error it is asked again
+				return false
+			}
+			found = !s.isLate(httpcall.DeadlineOf(g.Data))
+		}
+		return true
+	})
+	if browser != nil {
+		browser.close() // which forgets the cursor
+		s.returnSession(browser)
+	}
+	return turn, err
+}
+
+// serve ends one request. If it returns without a commit, the request goes back to its queue. ctx is that of its call.
+func (s *senders) serve(ctx context.Context, unit *session, turn *httpcall.Turn, request *getRequest) {
 	s.health.calling.Add(1)
 	defer s.health.calling.Add(-1)
-	all, id := &s.flow.engine.requests, request.MD.MsgID
+	all, id := &s.flow.engine.requests, requestID{request.MD.MsgID, request.serial}
 	result, first := all.holdOutcome(id)
 	defer all.releaseOutcome(id)
 	if first {
-		result.write = s.decide(turn, request)
+		var sent bool
+		result.writes, sent = s.decide(ctx, turn, request)
 		close(result.decided)
+		if sent && result.writes == nil {
+			unit.backout(true) // the backout count tells the next sender that the request may have taken effect
+			return
+		}
 	}
 	select {
 	case <-result.decided:
 	case <-s.abort.Done():
 		return
 	}
-	for result.write != nil {
+	for result.writes != nil {
 		err := s.deliver(unit, result)
 		if err == nil {
 			return
 		}
 		s.noteFailure(fmt.Errorf("cannot commit a response: %w", err))
-		if !s.getAgain(unit, request) {
+		if !s.getAgain(unit, &request.Message) {
 			return
 		}
 	}
 }
 
 // holdOutcome returns the outcome of a request, which the caller must release. The first holder must decide it.
-func (r *requestQueue) holdOutcome(id mqi.ID) (o *outcome, first bool) {
+func (r *requestQueue) holdOutcome(id requestID) (o *outcome, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.outcomes[id] == nil {
@@ -214,7 +258,7 @@ func (r *requestQueue) holdOutcome(id mqi.ID) (o *outcome, first bool) {
 	return o, o.holders == 1
 }
 
-func (r *requestQueue) releaseOutcome(id mqi.ID) {
+func (r *requestQueue) releaseOutcome(id requestID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.outcomes[id].holders--; r.outcomes[id].holders == 0 {
@@ -223,66 +267,91 @@ func (r *requestQueue) releaseOutcome(id mqi.ID) {
 }
 
 // decide makes the call, and returns what to write in the request's unit of work. That is nil if a stop has left the request unanswered.
-func (s *senders) decide(turn *httpcall.Turn, request *mover.Message) func(*session) error {
+// sent reports whether the service may have got the request.
+func (s *senders) decide(ctx context.Context, turn *httpcall.Turn, request *getRequest) (writes []write, sent bool) {
 	md := &request.MD
 	record, err := httpcall.DecodeRecord(md.Format, request.Data)
 	if err != nil {
 		s.noteFailure(fmt.Errorf("message %X is dead-lettered: %w", md.MsgID[:], err))
-		return func(unit *session) error {
-			_, err := unit.sideline(objdef.HTTPRequestQueue, aggr.Reply{MD: *md, Data: request.Data}, orWait)
+		return []write{func(unit *session) error {
+			_, err := unit.sideline(objdef.HTTPRequestQueue, request.message(), orWait)
 			return err
-		}
+		}}, false
 	}
-	if record.Deadline != 0 && s.flow.clock.Now().UnixMilli() >= record.Deadline {
-		return func(unit *session) error {
+	deadline := httpcall.DeadlineOf(request.Data)
+	if !s.awaitEndOfPause(deadline) {
+		return nil, false
+	}
+	if s.isLate(deadline) {
+		return []write{func(unit *session) error {
 			unit.discardOnCommit(discard.FlowRequestLate, md)
 			return nil
-		}
+		}}, false
 	}
-	record.SetKey(md.MsgID[:])
-	response := s.callWithRetries(turn, record)
-	if response == nil {
-		return nil
+	record.SetKey(md.MsgID[:]) // for a request of 0.11.0
+	result, sent, stopped := s.callWithRetries(s.flow.engine.withRequestID(ctx, md.MsgID), turn, &record.Request, deadline)
+	if stopped {
+		return nil, sent
 	}
-	s.health.count(response)
-	return func(unit *session) error { return unit.respond(md, response, s.node.Get("DOMAIN")) }
+	return writesOfCall(request, record, result, sent, s.node.Get("DOMAIN")), sent
 }
 
-// callWithRetries repeats a request only if the server cannot have acted on it. It returns nil if the flow stops between two tries, or is
-// forced to stop.
-func (s *senders) callWithRetries(turn *httpcall.Turn, record *httpcall.Record) *httpcall.Response {
-	ctx, end, cancel := s.client.Limit(s.abort, &record.Request)
+// awaitEndOfPause waits while the service has asked for a pause, but not beyond a time unless that is zero. It reports false if the flow
+// stops meanwhile.
+func (s *senders) awaitEndOfPause(limit time.Time) bool {
+	for pause := s.share.PauseLeft(); pause > 0 && !s.isLate(limit); pause = s.share.PauseLeft() {
+		if !limit.IsZero() {
+			pause = min(pause, limit.Sub(s.flow.clock.Now()))
+		}
+		if !clock.Sleep(s.flow.running, s.flow.clock, pause) {
+			return false
+		}
+	}
+	return true
+}
+
+// callWithRetries returns the result of the last try, and whether any try was sent. stopped reports that the flow has stopped between two
+// tries, or was forced to stop.
+func (s *senders) callWithRetries(ctx context.Context, turn *httpcall.Turn, request *httpcall.Request, deadline time.Time) (
+	last httpcall.Result, sent, stopped bool) {
+	ctx, end, cancel := s.client.Limit(ctx, request)
 	defer cancel()
-	if deadline := time.UnixMilli(record.Deadline); record.Deadline != 0 && deadline.Before(end) {
+	if !deadline.IsZero() && deadline.Before(end) {
 		end = deadline
 	}
-	var notConnected *httpcall.Response // the result of the previous try, if that made no connection
+	lastBegin := end.Add(-minRetryPause)
 	for tries, restore := 1, turn.Mark(); ; tries++ {
-		response, err := s.client.Send(ctx, &record.Request, turn.Reserve)
-		if err != nil && s.abort.Err() != nil {
-			return nil
+		began := s.flow.clock.Now()
+		result := s.client.Send(ctx, request, turn.Reserve)
+		sent = sent || result.Fate != httpcall.Unsent
+		if result.Fate != httpcall.Answered && s.abort.Err() != nil {
+			return result, sent, true
 		}
-		if notConnected != nil && errors.Is(err, httpcall.ErrTimeoutWhileConnecting) {
-			return notConnected // the last try may have had little time, and says nothing about the cause
+		if tries > 1 && last.Fate == httpcall.Unsent && result.Fate == httpcall.Unsent && ctx.Err() != nil {
+			result = last // this try may have had little time, and says nothing about the cause
 		}
-		s.noteTry(response, err)
-		notConnected = nil
-		if err != nil {
-			restore()
-			response = httpcall.Unanswered(err)
-		}
-		if errors.Is(err, httpcall.ErrNoConnection) {
-			notConnected = response
-		}
+		s.noteTry(result, began)
+		last = result
 		now := s.flow.clock.Now()
-		left := end.Sub(now)
-		pause := max(min(retryDelay(tries), left/2), response.RetryAfter(now))
-		if !response.AsksForRetry() && notConnected == nil || pause < minRetryPause || pause > left-minRetryPause {
-			return response
+		if result.Fate == httpcall.Answered {
+			asked, _ := result.Response.RetryAfter(now)
+			s.share.Pause(asked)
+		} else {
+			restore()
+		}
+		pause := max(min(retryDelay(tries), end.Sub(now)/2), s.share.PauseLeft())
+		if !result.MayRetry() || ctx.Err() != nil || pause < minRetryPause || now.Add(pause).After(lastBegin) {
+			return last, sent, false
+		}
+		if last.Fate == httpcall.Answered && len(last.Response.Body) > keptBody {
+			last.Response.Body = nil
 		}
 		restore()
-		if !clock.Sleep(s.flow.running, s.flow.clock, pause) {
-			return nil
+		if !clock.Sleep(s.flow.running, s.flow.clock, pause) || !s.awaitEndOfPause(lastBegin) {
+			return last, sent, true
+		}
+		if s.share.PauseLeft() > 0 && s.isLate(lastBegin) { // the response to another request has made the pause too long for this one
+			return last, sent, false
 		}
 	}
 }
@@ -290,13 +359,12 @@ func (s *senders) callWithRetries(turn *httpcall.Turn, record *httpcall.Record) 
 // deliver writes an outcome and commits. While a queue cannot take it, it keeps the request and waits. After an error the unit of work
 // has ended or must end.
 func (s *senders) deliver(unit *session, result *outcome) error {
-	for waited := false; ; waited = true {
-		err := result.write(unit)
-		if err == nil && waited {
-			s.health.recover()
-		}
+	waited := false
+	for writes := result.writes; len(writes) > 0; {
+		err := writes[0](unit)
 		if err == nil {
-			return unit.commit()
+			writes = writes[1:]
+			continue
 		}
 		if mover.ClassOf(err) == mover.Interrupted {
 			return err
@@ -305,7 +373,12 @@ func (s *senders) deliver(unit *session, result *outcome) error {
 		if !clock.Sleep(s.abort, s.flow.clock, either(waited, deliveryPause, mover.DrainInterval)) {
 			return err
 		}
+		waited = true
 	}
+	if waited {
+		s.health.recover()
+	}
+	return unit.commit()
 }
 
 // getAgain backs the unit of work out, and takes its request again. While another sender has that, or a queue-sharing group has yet to
@@ -325,43 +398,10 @@ func (s *senders) getAgain(unit *session, request *mover.Message) bool {
 	}
 }
 
-// respond puts a response on the reply queue of its request. One that is too long for that queue becomes a 502, and one that the queue
-// will never take is dead-lettered. After an error nothing has been put.
-func (s *session) respond(request *mqi.MD, response *httpcall.Response, domain string) error {
-	defer s.causedBy(request.MsgID).End()
-	m, err := response.Message(request, domain)
-	if err != nil {
-		return err
-	}
-	put := func() error {
-		return s.put(request.ReplyToQ, "", &m.MD, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_NEW_MSG_ID, m.Data)
-	}
-	err = put()
-	switch reason := mover.Reason(err); reason {
-	case mqi.MQRC_MSG_TOO_BIG_FOR_Q, mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR, mqi.MQRC_PROPERTIES_TOO_BIG:
-		tooLong := fmt.Errorf("the response with status %d has %d bytes, too many for queue %s (reason %d)",
-			response.Status, len(m.Data), request.ReplyToQ, reason)
-		m, err = httpcall.Unanswered(tooLong).Message(request, domain)
-		if err != nil {
-			return err
-		}
-		err = put()
-	}
-	if err == nil || mover.ClassOf(err) != mover.Refused {
-		return err
-	}
-	placed, deadErr := mover.DeadLetter(s.conn, mover.Undelivered{MD: m.MD, Data: m.Data,
-		To: mover.Destination{Queue: request.ReplyToQ}, Reason: mover.Reason(err), Policy: orLastResort})
-	if deadErr = cmp.Or(deadErr, placed.Dropped); deadErr != nil {
-		return errors.Join(err, deadErr)
-	}
-	return nil
-}
-
 // noteFailure logs a failure of the senders that is not a call's, and keeps it for the status.
 func (s *senders) noteFailure(err error) {
 	if s.abort.Err() == nil {
 		s.flow.logf(zerolog.ErrorLevel, s.node, "%v", err)
-		s.health.fail(err.Error(), s.flow.clock.Now())
+		s.health.note(err, true, s.flow.clock.Now())
 	}
 }

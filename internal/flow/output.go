@@ -61,10 +61,12 @@ func (o *output) handle(w *worker, a assembly) error {
 				return err
 			}
 		}
-		call := func() error { return w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }
+		serial := w.serialToKeep(a, m.Data)
+		call := func() error { return w.session.move(serial, d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }
 		if err := w.put(mover.Destination{Queue: d.queue, QMgr: d.manager}, o.mode != "QUEUE", len(m.Data), call); err != nil {
 			return w.catchable(2667, err)
 		}
+		w.origin.moved = w.origin.moved || serial.Valid
 		w.unrepeatable = w.unrepeatable || w.transactional && !inSyncpoint
 		w.sent(inSyncpoint)
 		if written != nil {

@@ -25,6 +25,7 @@ type session struct {
 	handles  map[openQueue]qmgr.Handle
 	tx       *aggr.Tx
 	load     unitLoad
+	taken    takenRecords
 }
 
 type openQueue struct {
@@ -100,8 +101,14 @@ func (s *session) closeQueue(q openQueue) error {
 type getRequest struct {
 	mover.Request
 	mover.Message
+	serial  mover.Serial
 	admit   func(size int) error // if set, waits for memory before a long message is read
 	refusal error                // from admit
+}
+
+// message returns what the get has found, in the form in which it can be moved.
+func (g *getRequest) message() aggr.Reply {
+	return aggr.Reply{MD: g.MD, Data: g.Data, Serial: g.serial}
 }
 
 func newGet(options int32, msgID, correlID mqi.ID) *getRequest {
@@ -121,7 +128,7 @@ func (s *session) get(ctx context.Context, q openQueue, g *getRequest) (bool, er
 	case g.refusal != nil:
 		return false, g.refusal
 	case err == nil:
-		g.Message = *m
+		g.Message, g.serial = *m, s.conn.LastSerial()
 		return true, nil
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
 		return false, nil
@@ -158,6 +165,7 @@ func (s *session) Take(queue string, msgID, correlID mqi.ID) (*mqi.MD, []byte, e
 	if found, err := s.get(s.ctx, openQueue{queue, mqi.MQOO_INPUT_SHARED}, g); !found {
 		return nil, nil, err
 	}
+	s.taken.add(g.serial)
 	return &g.MD, g.Data, nil
 }
 
@@ -204,6 +212,21 @@ var (
 	orLastResort = mover.Policy{Stake: mover.BlocksQueue}
 )
 
+// moveTo puts a message on a queue with its context and its serial.
+func (s *session) moveTo(queue string, r aggr.Reply) error {
+	return s.conn.Move(r.Serial, func() error {
+		return mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, r.MD, r.Data, mover.PutOptions{})
+	})
+}
+
+// move is put for a message that keeps a serial, if that is valid.
+func (s *session) move(serial mover.Serial, queue, manager string, md *mqi.MD, options int32, data []byte) error {
+	if err := s.connect(); err != nil {
+		return err
+	}
+	return s.conn.Move(serial, func() error { return s.put(queue, manager, md, options, data) })
+}
+
 // sideline puts a message on the backout queue of its source queue, or else dead-letters it. The dead letter of a stored reply names
 // its input queue, because no flow would read a message that is retried to a storage queue. The destination is blank if the message
 // has been discarded, which needs a policy with a Drop.
@@ -211,7 +234,8 @@ func (s *session) sideline(source string, r aggr.Reply, policy mover.Policy) (de
 	s.load.urgent = true // the room on those queues is not known
 	md, data, origin := r.MD, r.Data, mover.Destination{Queue: cmp.Or(r.Source, source)}
 	if queue := s.engine.queueAttr(source, "BOQNAME"); queue != "" && queue != source {
-		if err = mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, md, data, mover.PutOptions{}); err == nil {
+		err = s.moveTo(queue, r)
+		if err == nil {
 			return queue, nil
 		}
 		if mover.ClassOf(err).MustWait() && !s.internal { // a rescue cannot wait
@@ -226,7 +250,11 @@ func (s *session) sideline(source string, r aggr.Reply, policy mover.Policy) (de
 	}
 	md.Report &^= mqi.MQRO_DISCARD_MSG // the message was delivered; only its processing failed
 	poison := mover.Undelivered{MD: md, Data: data, To: origin, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED, Policy: policy}
-	outcome, deadErr := mover.DeadLetter(s.conn, poison)
+	var outcome mover.Outcome
+	deadErr := s.conn.Move(r.Serial, func() (err error) {
+		outcome, err = mover.DeadLetter(s.conn, poison)
+		return err
+	})
 	if policy.Drop == nil {
 		deadErr = cmp.Or(deadErr, outcome.Dropped)
 	}

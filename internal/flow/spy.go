@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"context"
 	"errors"
 	"strings"
 
@@ -102,4 +103,20 @@ func (w *worker) reportPublication(topic string, md mqi.MD, data []byte) {
 	} else {
 		report()
 	}
+}
+
+type requestIDKey struct{}
+
+// withRequestID tells the Spy's transport which request of a leg it is sending.
+func (e *Engine) withRequestID(ctx context.Context, msgID mqi.ID) context.Context {
+	if e.opt.Spy == nil {
+		return ctx
+	}
+	return context.WithValue(ctx, requestIDKey{}, msgID)
+}
+
+// RequestID returns the MsgId of a leg's request from the context of its call, if the engine has a Spy. It is zero for a step.
+func RequestID(ctx context.Context) mqi.ID {
+	id, _ := ctx.Value(requestIDKey{}).(mqi.ID)
+	return id
 }

@@ -101,8 +101,12 @@ func (f *flow) errorFor(admin bool) string {
 	if blockage := f.blockage(); blockage != "" {
 		return fmt.Sprintf("results and timeouts wait: %.900s", blockage)
 	}
+	ofCall, at := f.lastCallError()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if at.After(f.lastErrorAt) {
+		return ofCall
+	}
 	return oneLine(either(admin, f.lastError, cmp.Or(f.lastPlace, f.lastError)))
 }
 

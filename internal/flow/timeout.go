@@ -57,6 +57,11 @@ func (f *fanIn) own(w *worker, consume event) (*aggr.Outcome, error) {
 	w.awaitSpy()
 	w.setBusy()
 	defer w.finish()
+	consumeEvent := consume
+	consume = func(state aggr.Aggregator) *aggr.Outcome {
+		w.forgetTakenRecords()
+		return consumeEvent(state)
+	}
 	outcome := consume(f.in(w.session))
 	if f.isPoison(outcome) {
 		w.session.backout(false)
@@ -96,7 +101,7 @@ func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
 	f.consumed(w, outcome.Replies)
 	a := newAssembly(outcomeMessage(outcome)).withRequest(outcome.Caller)
 	if earlier != nil {
-		w.environment = environment
+		w.environment, w.origin, w.result = environment, w.originOfOutcome(outcome), outcome.ID
 		err = w.catch(f.node, "CATCH", a, earlier)
 	} else {
 		f.logOutcome(outcome)

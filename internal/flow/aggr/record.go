@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Kind is the last qualifier of a storage queue's name.
@@ -105,6 +106,8 @@ type Reply struct {
 	Domain string // parser of the body
 	Folder string // set once the reply has been matched
 	Source string // the input queue, whose NPMCLASS applies while the reply is stored
+
+	Serial mover.Serial // of a message that has not been stored, for a move that keeps it
 }
 
 // Persistent reports whether the reply survives a restart.

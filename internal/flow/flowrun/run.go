@@ -97,7 +97,7 @@ type runner struct {
 	aggregations []*aggregation
 	answered     map[string]int // requests, by the queue of a back end or the URL of a service
 	calls        []string       // the method and URL of each HTTP call in progress
-	keys         map[string]int // the numbers of the Idempotency-Keys of steps
+	keys         map[string]int // the numbers of the Idempotency-Keys
 	seeds        map[string]uint64
 	warned       map[string]bool
 	transcript

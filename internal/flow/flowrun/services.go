@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/hostport"
 	"github.com/qmgrd/qmgrd/internal/base/lazy"
+	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
@@ -32,8 +35,8 @@ type Service struct {
 
 var errRefused = errors.New("connection refused")
 
-// stepKey matches an Idempotency-Key that a step has derived from the identifiers of its message.
-var stepKey = lazy.Regexp(`^[0-9a-f]{48}$`)
+// derivedKey matches an Idempotency-Key that a node has derived from the identifiers of its message.
+var derivedKey = lazy.Regexp(`[0-9a-f]{48}`)
 
 // transport stands in for the network of one HTTPREQ node.
 type transport struct {
@@ -42,9 +45,9 @@ type transport struct {
 	timeout time.Duration
 }
 
-func (r *runner) transportOf(flow, node string) http.RoundTripper {
-	n := r.nodeOf(flow, node)
-	return &transport{r, flow + " " + node, time.Duration(n.Int("TIMEOUT")) * time.Second}
+func (r *runner) transportOf(flowName, node string) http.RoundTripper {
+	n := r.nodeOf(flowName, node)
+	return &transport{r, flowName + " " + node, time.Duration(n.Int("TIMEOUT")) * time.Second}
 }
 
 func (r *runner) nodeOf(flow, node string) graph.Node {
@@ -76,10 +79,15 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	header := http.Header{}
-	for name, values := range request.Header {
-		header[http.CanonicalHeaderKey(name)] = values
+	for _, name := range slices.Sorted(maps.Keys(request.Header)) {
+		for _, value := range request.Header[name] {
+			if name != "User-Agent" || value != "" { // net/http would omit it
+				header.Add(name, value)
+			}
+		}
 	}
-	turnName, call := t.name+" "+header.Get(httpcall.KeyHeader), request.Method+" "+request.URL.String()
+	id := flow.RequestID(request.Context())
+	turnName, call := fmt.Sprintf("%s %x", t.name, id[:]), request.Method+" "+request.URL.String()
 	t.awaitTurn(turnName, false)
 	t.begin(call, header, body)
 	w, err := t.answer(request, header, body)
@@ -99,14 +107,25 @@ func (t *transport) begin(call string, header http.Header, body []byte) {
 	if strings.HasPrefix(shown.Get("User-Agent"), "qmgrd/") { // it has the number of the release
 		shown.Del("User-Agent")
 	}
-	if key := shown.Get(httpcall.KeyHeader); stepKey().MatchString(key) && !t.ids.pattern.MatchString(key) {
-		if t.keys[key] == 0 {
-			t.keys[key] = len(t.keys) + 1
-		}
-		shown.Set(httpcall.KeyHeader, fmt.Sprintf("<key%d>", t.keys[key]))
+	if key := shown.Get(httpcall.KeyHeader); len(key) == 48 && derivedKey().MatchString(key) && !t.ids.pattern.MatchString(key) &&
+		t.keys[key] == 0 {
+		t.keys[key] = len(t.keys) + 1
 	}
 	t.addLocked(&entry{head: fmt.Sprintf("%s%s (call of %s)", call, describeHeader(shown), t.name), lines: bodyLines(body)})
 	t.calls, t.lastDue = append(t.calls, call), max(t.lastDue, t.clock.elapsed()+t.timeout)
+}
+
+// maskKeysLocked numbers the keys of the calls so far, wherever a text has them.
+func (r *runner) maskKeysLocked(text string) string {
+	if len(r.keys) == 0 {
+		return text
+	}
+	return derivedKey().ReplaceAllStringFunc(text, func(key string) string {
+		if number := r.keys[key]; number > 0 {
+			return fmt.Sprintf("<key%d>", number)
+		}
+		return key
+	})
 }
 
 func (t *transport) end(call string, w *response, err error) {
@@ -129,6 +148,9 @@ func (t *transport) end(call string, w *response, err error) {
 func (t *transport) answer(request *http.Request, header http.Header, body []byte) (*response, error) {
 	ctx, w := request.Context(), &response{header: http.Header{}, status: http.StatusOK}
 	i := t.nextService(request.URL)
+	if i < 0 || !t.Services[i].Refuses {
+		httptrace.ContextClientTrace(ctx).GotConn(httptrace.GotConnInfo{}) // so that the request counts as sent
+	}
 	if i < 0 && hostport.IsLoopback(request.URL.Hostname()) && strings.HasPrefix(request.URL.Path, "/flows/") {
 		inner := request.Clone(ctx)
 		inner.Header, inner.Body = header, io.NopCloser(bytes.NewReader(body))

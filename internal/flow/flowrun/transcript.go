@@ -55,7 +55,10 @@ func (r *runner) addLocked(e *entry) {
 	if r.closed || r.Err != nil {
 		return
 	}
-	e.at = r.clock.elapsed()
+	e.at, e.head = r.clock.elapsed(), r.maskKeysLocked(e.head)
+	for i, line := range e.lines {
+		e.lines[i] = r.maskKeysLocked(line)
+	}
 	text := e.head + "\n" + strings.Join(e.lines, "\n")
 	switch {
 	case !e.isNote || r.Steps != NoSteps:

@@ -2,6 +2,7 @@ package httpcall
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/hostport"
+	"github.com/qmgrd/qmgrd/internal/flow/httpmsg"
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
@@ -30,7 +31,8 @@ type Environment struct {
 	ReadCredentials func(name string) ([]byte, error)
 	LoopbackOnly    bool
 	Forbidden       error // if set, every call fails with it
-	// Transport, if set, replaces the network for a node. It gets no credentials. Its errors count as connections that were never made.
+	// Transport, if set, replaces the network for a node. It gets no credentials. A request that fails is unsent, unless the transport
+	// has reported GotConn to its httptrace.ClientTrace.
 	Transport func(flow, node string) http.RoundTripper
 }
 
@@ -42,51 +44,37 @@ type Node struct {
 	CertLabel, Credentials string
 	Timeout                time.Duration
 	MaxLength, MaxCalls    int
+	Repeat                 bool
 }
 
 // Client makes the calls of one node.
 type Client struct {
-	node      Node
-	env       Environment
-	clock     clock.Clock
-	transport http.RoundTripper
-}
+	node           Node
+	env            Environment
+	clock          clock.Clock
+	reusing, fresh http.RoundTripper // the second opens a connection for each request
 
-// The causes of calls without an answer. Any other error may have come after the server acted on the request.
-var (
-	ErrTimeout      = errors.New("no complete response within TIMEOUT")
-	ErrNoConnection = errors.New("no connection") // the request has not been sent, and a later try may succeed
-
-	// ErrTimeoutWhileConnecting is an ErrTimeout that came before the request was sent.
-	ErrTimeoutWhileConnecting = fmt.Errorf("%w", ErrTimeout)
-)
-
-// unsentError is a reason why a call was not even tried.
-type unsentError struct{ error }
-
-func (e unsentError) Unwrap() error { return e.error }
-
-// WasNotTried reports whether an error of Send has its cause in this queue manager, so that no server was contacted.
-func WasNotTried(err error) bool {
-	_, unsent := errors.AsType[unsentError](err)
-	return unsent
+	noReuseUntil atomic.Int64 // in Unix nanoseconds; only for requests that must not be repeated
 }
 
 // NewClient returns a client with its own connections. It opens none yet.
 func NewClient(node Node, env Environment, clk clock.Clock) *Client {
 	c := &Client{node: node, env: env, clock: clk}
 	if env.Transport != nil {
-		c.transport = env.Transport(node.Flow, node.Name)
+		c.reusing = env.Transport(node.Flow, node.Name)
+		c.fresh = c.reusing
 	} else {
-		c.transport = c.newTransport()
+		c.reusing, c.fresh = c.newTransport(true), c.newTransport(false)
 	}
 	return c
 }
 
 // Close ends the idle connections, and those that are still being made.
 func (c *Client) Close() {
-	if network, ok := c.transport.(*http.Transport); ok {
-		network.CloseIdleConnections()
+	for _, transport := range [...]http.RoundTripper{c.reusing, c.fresh} {
+		if network, ok := transport.(*http.Transport); ok {
+			network.CloseIdleConnections()
+		}
 	}
 }
 
@@ -107,53 +95,90 @@ func (c *Client) Limit(ctx context.Context, r *Request) (_ context.Context, end 
 // Reserve is asked before the buffer of a response grows by n bytes. It may wait for them.
 type Reserve func(ctx context.Context, n int) error
 
-// prepare returns the URL and the credentials of a call that may be made. It checks the place again, because the definition may have
-// changed since the request was built.
-func (c *Client) prepare(r *Request) (*url.URL, http.Header, error) {
+// checkPlace returns the URL of a call that may be made. The definition may have changed since the request was built.
+func (c *Client) checkPlace(r *Request) (*url.URL, error) {
 	u, err := c.node.Places.Check(r.URL)
 	switch {
 	case err != nil:
-		return nil, nil, errors.New("the request is not sent, because the node's URL and ALLOW no longer name its place")
+		return nil, errors.New("the request is not sent, because the node's URL and ALLOW no longer name its place")
 	case c.env.Forbidden != nil:
-		return nil, nil, c.env.Forbidden
+		return nil, c.env.Forbidden
 	case c.env.LoopbackOnly && !hostport.IsLoopback(u.Hostname()):
-		return nil, nil, fmt.Errorf("%s is not called, because this queue manager is temporary or QMGRD_LOOPBACK_ONLY is set", u.Hostname())
+		return nil, fmt.Errorf("%s is not called, because this queue manager is temporary or QMGRD_LOOPBACK_ONLY is set", u.Hostname())
 	}
-	credentials, err := c.credentialsFor(u)
-	return u, credentials, err
+	return u, nil
 }
 
 // Send makes one try, and follows no redirect.
-func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) (*Response, error) {
-	u, credentials, err := c.prepare(r)
+func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) Result {
+	u, err := c.checkPlace(r)
 	if err != nil {
-		return nil, unsentError{err}
+		return Result{Err: err, refused: true}
 	}
-	response, err := c.exchange(ctx, newHTTPRequest(u, r, credentials), reserve)
+	result := Result{Address: place.Address(u), repeatable: c.node.Repeat || r.Method != http.MethodPost && r.Method != http.MethodPatch}
+	credentials, err := c.credentialsFor(u)
 	if err != nil {
-		switch cause := context.Cause(ctx); {
-		case cause == ErrTimeout && errors.Is(err, ErrNoConnection):
-			err = ErrTimeoutWhileConnecting
-		case cause != nil:
-			err = cause
-		}
-		return nil, fmt.Errorf("%s: %w", place.Address(u), err)
+		result.Err = err
+		return result
 	}
-	response.hideCredentials(credentials)
-	return response, nil
+	answer, sent, err := c.roundTrip(ctx, func() *http.Request { return newHTTPRequest(u, r, credentials) }, result.repeatable)
+	var response *Response
+	if err == nil {
+		response, err = c.readResponse(ctx, answer, r.Method, reserve)
+	}
+	if err == nil {
+		response.hideCredentials(credentials)
+		result.Fate, result.Response = Answered, response
+		return result
+	}
+	if sent {
+		result.Fate = Unknown
+	}
+	result.Err = fmt.Errorf("%s: %w", result.Address, cmp.Or(context.Cause(ctx), err))
+	return result
+}
+
+// roundTrip sends a request, and waits for the headers of its response. A server may close an idle connection just when it is reused.
+// A repeatable request is then sent on a new one. Any other fails, and its successors get new connections for a while.
+func (c *Client) roundTrip(ctx context.Context, request func() *http.Request, repeatable bool) (_ *http.Response, sent bool, _ error) {
+	transport := c.reusing
+	if !repeatable && c.clock.Now().UnixNano() < c.noReuseUntil.Load() {
+		transport = c.fresh
+	}
+	p := new(progress)
+	answer, err := transport.RoundTrip(request().WithContext(p.watch(ctx)))
+	sent = err == nil || p.sent()
+	metClose := err != nil && sent && p.reused && !p.heard.Load() && ctx.Err() == nil
+	if metClose && repeatable {
+		p = new(progress)
+		answer, err = c.fresh.RoundTrip(request().WithContext(p.watch(ctx)))
+	} else if metClose {
+		c.noReuseUntil.Store(c.clock.Now().Add(noReuseTime).UnixNano())
+	}
+	switch {
+	case err == nil:
+		return answer, true, nil
+	case !p.connected:
+		return nil, sent, fmt.Errorf("no connection: %w", err)
+	}
+	return nil, sent, withoutContent(err)
 }
 
 func newHTTPRequest(u *url.URL, r *Request, credentials http.Header) *http.Request {
-	header := http.Header{"User-Agent": {"qmgrd/" + version.Version}}
+	header := make(http.Header, len(r.Header)+len(credentials)+1)
 	maps.Copy(header, r.Header)
+	for name := range credentials {
+		httpmsg.Delete(header, name)
+	}
 	maps.Copy(header, credentials)
-	// net/http replays a request that has one of these headers if a reused connection breaks, although the server may have acted on it.
-	// It looks only for the canonical spelling.
-	for _, name := range [...]string{KeyHeader, "X-" + KeyHeader} {
-		if values, found := header[name]; found {
-			delete(header, name)
-			header[strings.ToLower(name)] = values
-		}
+	// net/http adds these two headers unless it finds their canonical spelling, or that of Range. It omits an empty User-Agent.
+	if httpmsg.Get(header, "User-Agent") == "" && header["User-Agent"] == nil {
+		header["User-Agent"] = []string{"qmgrd/" + version.Version}
+	} else if header["User-Agent"] == nil {
+		header["User-Agent"] = []string{""}
+	}
+	if httpmsg.Get(header, "Range") != "" && header["Range"] == nil {
+		header["Accept-Encoding"] = []string{"identity"}
 	}
 	request := &http.Request{Method: r.Method, URL: u, Header: header, Body: http.NoBody, ContentLength: int64(len(r.Body))}
 	if len(r.Body) > 0 {
@@ -164,26 +189,8 @@ func newHTTPRequest(u *url.URL, r *Request, credentials http.Header) *http.Reque
 	return request
 }
 
-func (c *Client) exchange(ctx context.Context, request *http.Request, reserve Reserve) (*Response, error) {
-	var connected atomic.Bool
-	watch := &httptrace.ClientTrace{
-		GetConn: func(string) { connected.Store(false) },
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	}
-	answer, err := c.transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, watch)))
-	if _, lasting := errors.AsType[lastingError](err); lasting {
-		return nil, err
-	}
-	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain && !connected.Load() {
-		return nil, fmt.Errorf("%w: the server does not speak TLS on this port; check the port, or whether the URL should begin with http://",
-			ErrNoConnection)
-	}
-	if err != nil && !connected.Load() {
-		return nil, fmt.Errorf("%w: %w", ErrNoConnection, err)
-	}
-	if err != nil {
-		return nil, withoutContent(err)
-	}
+// readResponse reads the rest of an answer, and closes it.
+func (c *Client) readResponse(ctx context.Context, answer *http.Response, method string, reserve Reserve) (_ *Response, err error) {
 	defer answer.Body.Close()
 	if answer.StatusCode < 200 || answer.StatusCode > 599 {
 		return nil, fmt.Errorf("the response has the status %d, which is not from 200 to 599", answer.StatusCode)
@@ -194,7 +201,7 @@ func (c *Client) exchange(ctx context.Context, request *http.Request, reserve Re
 			response.Header[name] = values
 		}
 	}
-	if request.Method != http.MethodHead {
+	if method != http.MethodHead {
 		response.Body, err = c.readBody(ctx, answer, reserve)
 	}
 	return response, err
@@ -246,8 +253,9 @@ func withoutContent(err error) error {
 		return fmt.Errorf("the connection failed during the call: %w", socket.Err)
 	}
 	switch text := err.Error(); {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), strings.Contains(text, "server closed idle connection"):
-		return errors.New("the server closed the connection before its response was complete")
+	case errors.Is(err, errClosed), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
+		strings.Contains(text, "server closed idle connection"):
+		return errClosed
 	case strings.Contains(text, "headers exceeded"):
 		return fmt.Errorf("the response's headers are longer than %d bytes", maxHeaderBytes)
 	}

@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/base/hostport"
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
@@ -17,6 +19,11 @@ const MaxCredentials = 32 << 10
 
 // minSecret is the length from which a word of a credential is hidden in an error response.
 const minSecret = 6
+
+var (
+	quoted           = lazy.Regexp(`^["'‘“„].*["'’”“]$`)
+	lettersAndDigits = lazy.Regexp(`[A-Za-z0-9]+`)
+)
 
 // CheckCredentials reports whether the file of CREDS could be used now.
 func (c *Client) CheckCredentials() error {
@@ -55,6 +62,9 @@ func parseCredentials(file []byte) (http.Header, error) {
 		if value = strings.TrimSpace(value); value == "" || addHeader(header, name, value) != nil {
 			return nil, fmt.Errorf("line %d is not of the form Name: value", i+1)
 		}
+		if problem := checkCredential(value); problem != "" {
+			return nil, fmt.Errorf("the value in line %d %s", i+1, problem)
+		}
 		if isReserved(name) {
 			return nil, fmt.Errorf("line %d has a header that belongs to the connection", i+1)
 		}
@@ -65,8 +75,22 @@ func parseCredentials(file []byte) (http.Header, error) {
 	return header, nil
 }
 
+// checkCredential describes what a value has that its writer probably did not mean to send, or returns "".
+func checkCredential(value string) (problem string) {
+	switch {
+	case strings.Contains(value, " #"), strings.Contains(value, "\t#"):
+		return `contains " #"; put a comment on a line of its own`
+	case quoted().MatchString(value):
+		return "is in quotes; remove them"
+	case strings.ContainsFunc(value, func(r rune) bool { return r != '\t' && !unicode.IsPrint(r) }):
+		return "has an invisible character; type or copy it again"
+	}
+	return ""
+}
+
 // hideCredentials removes the headers that repeat credentials. A refusal often quotes what it refuses, so there the secrets are also
-// overwritten wherever they appear. A successful response is data, and stays as it is.
+// overwritten, and so are their runs of letters and digits, which escapes leave alone. That is a precaution, and no guarantee.
+// A successful response is data, and stays as it is.
 func (r *Response) hideCredentials(credentials http.Header) {
 	for name, values := range credentials {
 		r.Header.Del(name)
@@ -74,7 +98,11 @@ func (r *Response) hideCredentials(credentials http.Header) {
 			continue
 		}
 		for _, value := range values {
-			r.hide(value[strings.LastIndexAny(value, " \t")+1:]) // without a scheme such as Bearer
+			secret := value[strings.LastIndexAny(value, " \t")+1:] // without a scheme such as Bearer
+			r.hide(secret)
+			for _, run := range lettersAndDigits().FindAllString(secret, -1) {
+				r.hide(run)
+			}
 		}
 	}
 }

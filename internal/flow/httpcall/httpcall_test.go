@@ -59,11 +59,12 @@ func TestCredentialsAreReadAsEditorsSaveThem(t *testing.T) {
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 	for _, file := range []string{text, "\ufeff" + text, utf16} {
 		got, err := parseCredentials([]byte(file))
-		if err != nil || !reflect.DeepEqual(got, http.Header{"Authorization": {"Bearer s3cret"}}) {
+		if err != nil || !reflect.DeepEqual(got, http.Header{"authorization": {"Bearer s3cret"}}) {
 			t.Errorf("%q: got %v, %v", file, got, err)
 		}
 	}
 	for _, file := range []string{"", "s3cret", "Bearer s3cret: x", "A: s3cret\rB: c", "Host: s3cret",
+		"A: s3cret # until May", `A: "s3cret"`, "A: 'Bearer s3cret'", "A: “s3cret”", "A: s3cret\u200b", "A: Bearer\u00a0s3cret",
 		strings.Repeat("A: s3cret\n", 4000)} {
 		if _, err := parseCredentials([]byte(file)); err == nil || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%.30q: %v", file, err)
@@ -88,17 +89,21 @@ func TestOneNodeCannotTakeAllCallsOrAllMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const budget, body = 128 << 20, 1 << 19
 		limits := NewLimits(budget)
-		share := func(calls int) *Share { return limits.NewShare(calls, limits.LongestBody(), clock.Real()) }
+		share := func(calls int) *Share {
+			s := limits.NewShare(clock.Real())
+			s.Resize(calls, limits.LongestBody())
+			return s
+		}
 		// fill starts calls until one would wait, and returns how many have begun.
 		fill := func(s *Share, bytes int) (turns []*Turn) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			for {
-				turn, err := s.Take(ctx)
+				turn, err := s.Take(ctx, Always)
 				if err != nil {
 					return turns
 				}
-				if turn.Start(ctx) != nil || turn.Reserve(ctx, bytes) != nil {
+				if turn.Start(ctx, Always) != nil || turn.Reserve(ctx, bytes) != nil {
 					turn.End()
 					return turns
 				}
@@ -127,13 +132,13 @@ func TestAConfinedQueueManagerCallsNothingElse(t *testing.T) {
 	for want, env := range map[string]Environment{"QMGRD_LOOPBACK_ONLY": {LoopbackOnly: true}, "a rehearsal": {Forbidden: rehearsal}} {
 		rules, _ := place.NewRules("http://supplier.invalid/", nil)
 		c := NewClient(Node{Places: rules}, env, clock.Real())
-		c.transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+		c.reusing.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
 			t.Error("it has dialled")
 			return nil, io.EOF
 		}
-		_, err := c.Send(t.Context(), &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
-		if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, ErrNoConnection) {
-			t.Errorf("got %v, want %s", err, want)
+		result := c.Send(t.Context(), &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
+		if result.Fate != Unsent || !strings.Contains(result.Err.Error(), want) || result.MayRetry() {
+			t.Errorf("got %+v, want %s", result, want)
 		}
 	}
 }

@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // RecordFormat is the Format of a message that holds a Record. docs/format/aggregation.md describes it.
-const RecordFormat = "QMGDHTTP"
+const RecordFormat = objdef.HTTPRequestFormat
 
 const (
 	recordVersion = 1
@@ -84,6 +85,20 @@ func DecodeRecord(format string, data []byte) (*Record, error) {
 	}
 	r.Body = in.rest
 	return r, nil
+}
+
+// DeadlineLength is how much of a record DeadlineOf needs.
+const DeadlineLength = 1 + binary.MaxVarintLen64
+
+// DeadlineOf returns the deadline in the first bytes of a record. It is zero if there is none, or if the record is damaged.
+func DeadlineOf(data []byte) time.Time {
+	if len(data) == 0 || data[0] != recordVersion {
+		return time.Time{}
+	}
+	if millis := (&reader{rest: data[1:]}).number(1 << 62); millis != 0 {
+		return time.UnixMilli(int64(millis))
+	}
+	return time.Time{}
 }
 
 // reader returns zero values once it has failed.

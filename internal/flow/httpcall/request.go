@@ -6,6 +6,7 @@ package httpcall
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
@@ -38,6 +39,8 @@ var (
 	ofConnection = strings.Fields(`Host Content-Length Connection Keep-Alive Proxy-Connection Proxy-Authenticate Proxy-Authorization
 		Te Trailer Transfer-Encoding Upgrade Expect Accept-Encoding`)
 	traceParent = lazy.Regexp(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)
+	// invalidTraceParent matches the version and the identifiers that W3C Trace Context forbids.
+	invalidTraceParent = lazy.Regexp(`^ff|-0{32}-|-0{16}-`)
 )
 
 // Request is a call that is ready to be sent. It never has credentials.
@@ -69,17 +72,24 @@ func (c *Client) NewRequest(root, local *esql.Node, o esql.ParseOptions) (*Reque
 		r.Timeout = time.Duration(seconds) * time.Second
 	}
 	for n := header.First(); n != nil; n = n.Next() {
-		if n.Value().IsNull() {
-			continue
-		}
-		if err := addHeader(r.Header, n.Name, n.Value().Plain()); err != nil {
+		values, err := valuesOf(n, "HTTPRequestHeader")
+		if err != nil {
 			return nil, err
 		}
+		for _, v := range values {
+			if v.IsNull() {
+				continue
+			}
+			if err := addHeader(r.Header, n.Name, textOf(v)); err != nil {
+				return nil, err
+			}
+		}
 	}
-	if r.OnlyReads() {
-		r.Header.Del("Content-Type")
-	} else if r.Body, err = httpmsg.WriteContent(root, r.Header, o); err != nil {
-		return nil, err
+	if !r.OnlyReads() {
+		r.Body, err = httpmsg.WriteContent(root, r.Header, o)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if len(r.Body) > c.node.MaxLength {
 		return nil, fmt.Errorf("the request's body has %d bytes, and the limit is %d; see MAXMSGL", len(r.Body), c.node.MaxLength)
@@ -102,7 +112,12 @@ func (c *Client) chooseURL(header, overrides *esql.Node) (u *url.URL, err error)
 	case target != "":
 		u = c.node.Places.Home()
 	default:
-		u, err = c.node.Places.Expand(func(name string) string { return message.Text(overrides, "Parameters", name) })
+		u, err = c.node.Places.Expand(func(name string) string {
+			if v := message.Value(overrides, "Parameters", name); v.Kind() == esql.Float {
+				return textOf(v)
+			}
+			return message.Text(overrides, "Parameters", name)
+		})
 	}
 	if err != nil {
 		return nil, err
@@ -111,28 +126,66 @@ func (c *Client) chooseURL(header, overrides *esql.Node) (u *url.URL, err error)
 	if strings.HasPrefix(target, "/") {
 		text = u.Scheme + "://" + u.Host + target
 	}
-	return c.node.Places.Check(withQuery(text, message.Find(overrides, "QueryString")))
+	text, err = withQuery(text, message.Find(overrides, "QueryString"))
+	if err != nil {
+		return nil, err
+	}
+	return c.node.Places.Check(text)
 }
 
 // withQuery appends the fields of QueryString, which may be nil, in their order.
-func withQuery(address string, fields *esql.Node) string {
+func withQuery(address string, fields *esql.Node) (string, error) {
 	if fields == nil {
-		return address
+		return address, nil
 	}
 	text, separator := []byte(address), "?"
 	if strings.Contains(address, "?") {
 		separator = "&"
 	}
-	for n := fields.First(); n != nil && len(text) <= place.MaxURL; n = n.Next() {
-		text, separator = append(text, separator+place.Escape(n.Name)...), "&"
-		if !n.Value().IsNull() {
-			text = append(text, "="+place.Escape(n.Value().Plain())...)
+	for n := fields.First(); n != nil; n = n.Next() {
+		values, err := valuesOf(n, "QueryString")
+		if err != nil {
+			return "", err
+		}
+		for _, v := range values {
+			if len(text) > place.MaxURL { // Check refuses it
+				return string(text), nil
+			}
+			text, separator = append(text, separator+place.Escape(n.Name)...), "&"
+			if !v.IsNull() {
+				text = append(text, "="+place.Escape(textOf(v))...)
+			}
 		}
 	}
-	return string(text)
+	return string(text), nil
 }
 
-// addHeader adds a field, unless it belongs to the connection or only describes a message tree.
+// valuesOf returns the value of a field of a query or a header, or the items if it is an array. folder names its parent in an error.
+func valuesOf(field *esql.Node, folder string) (values []esql.Value, err error) {
+	isArray := field.Type == esql.JSONArray
+	if !isArray && (field.First() == nil || !field.Value().IsNull()) {
+		return []esql.Value{field.Value()}, nil
+	}
+	for item := field.First(); item != nil; item = item.Next() {
+		if !isArray || item.First() != nil || item.Type == esql.JSONArray {
+			return nil, fmt.Errorf("the field %.60q of %s must be a value, or an array of values", field.Name, folder)
+		}
+		values = append(values, item.Value())
+	}
+	return values, nil
+}
+
+// textOf returns a value as web services expect it, which for a FLOAT is without an exponent.
+func textOf(v esql.Value) string {
+	if v.Kind() == esql.Float {
+		if number, err := strconv.ParseFloat(v.Plain(), 64); err == nil {
+			return strconv.FormatFloat(number, 'f', -1, 64)
+		}
+	}
+	return v.Plain()
+}
+
+// addHeader adds a field with its spelling, unless it belongs to the connection or only describes a message tree.
 func addHeader(h http.Header, name, value string) error {
 	if !httpguts.ValidHeaderFieldName(name) {
 		return fmt.Errorf("%.60q is not the name of an HTTP header", name)
@@ -141,7 +194,7 @@ func addHeader(h http.Header, name, value string) error {
 		return fmt.Errorf("the value of the HTTP header %.60s has a control character", name)
 	}
 	if !isReserved(name) {
-		h.Add(name, value)
+		h[name] = append(h[name], value)
 	}
 	return nil
 }
@@ -166,11 +219,22 @@ func checkHeaderSize(h http.Header) error {
 	return nil
 }
 
+// Key returns the request's Idempotency-Key, or "".
+func (r *Request) Key() string { return httpmsg.Get(r.Header, KeyHeader) }
+
 // SetKey gives the request an Idempotency-Key, unless the flow has set one.
 func (r *Request) SetKey(key []byte) {
-	if r.Header.Get(KeyHeader) == "" {
-		r.Header.Set(KeyHeader, fmt.Sprintf("%x", key))
+	if r.Key() == "" {
+		httpmsg.Set(r.Header, KeyHeader, hex.EncodeToString(key))
 	}
+}
+
+// Path returns the path of the request's URL, as it is sent.
+func (r *Request) Path() string {
+	_, rest, _ := strings.Cut(r.URL, "://")
+	rest, _, _ = strings.Cut(rest, "?")
+	_, path, _ := strings.Cut(rest, "/")
+	return "/" + path
 }
 
 // maxTraceState is the longest tracestate that is passed on.
@@ -178,11 +242,12 @@ const maxTraceState = 512
 
 // SetTraceContext passes on a context if it is valid, and the flow has set none.
 func (r *Request) SetTraceContext(c trace.Context) {
-	if c.Parent == "" || r.Header.Get("Traceparent") != "" || !traceParent().MatchString(c.Parent) {
+	if c.Parent == "" || httpmsg.Get(r.Header, "Traceparent") != "" || !traceParent().MatchString(c.Parent) ||
+		invalidTraceParent().MatchString(c.Parent) {
 		return
 	}
-	r.Header.Set("Traceparent", c.Parent)
+	httpmsg.Set(r.Header, "Traceparent", c.Parent)
 	if c.State != "" && len(c.State) <= maxTraceState && !strings.ContainsFunc(c.State, isControl) {
-		r.Header.Set("Tracestate", c.State)
+		httpmsg.Set(r.Header, "Tracestate", c.State)
 	}
 }

@@ -20,6 +20,9 @@ import (
 // causeHeader says why there was no answer. A server cannot set it.
 const causeHeader = "X-Qmgrd-Error"
 
+// keyField has the Idempotency-Key of the request to which the response of a leg belongs.
+const keyField = "X-Original-HTTP-Request-Key"
+
 // Response is what a server has answered.
 type Response struct {
 	Status int
@@ -31,7 +34,7 @@ type Response struct {
 // Unanswered returns the response that stands for a call without an answer.
 func Unanswered(cause error) *Response {
 	status := http.StatusBadGateway
-	if errors.Is(cause, ErrTimeout) {
+	if errors.Is(cause, ErrTimeout) || errors.Is(cause, ErrOverdue) {
 		status = http.StatusGatewayTimeout
 	}
 	return &Response{Status: status, Line: fmt.Sprintf("HTTP/1.1 %d %s", status, http.StatusText(status)),
@@ -41,27 +44,28 @@ func Unanswered(cause error) *Response {
 // Succeeded reports whether the status is 2xx.
 func (r *Response) Succeeded() bool { return r.Status/100 == 2 }
 
-// AsksForRetry reports whether the server has said that it did not process the request, and may do so later.
-func (r *Response) AsksForRetry() bool {
-	return r.Status == http.StatusTooManyRequests || r.Status == http.StatusServiceUnavailable
-}
-
-// NeedsAttention reports whether the status points to a fault of the server or the definition, and not of one request.
-func (r *Response) NeedsAttention() bool {
-	return r.Status >= 500 || r.Status/100 == 3 || r.AsksForRetry() ||
+// IsFailure reports whether the status points to a fault of the server or the definition, and not of one request.
+func (r *Response) IsFailure() bool {
+	return r.Status >= 500 || r.Status/100 == 3 || r.Status == http.StatusTooManyRequests ||
 		r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 }
 
-// RetryAfter is the pause that the server asks for, or 0.
-func (r *Response) RetryAfter(now time.Time) time.Duration {
+// maxRetryAfter limits the pause that a server can ask for.
+const maxRetryAfter = time.Minute
+
+// RetryAfter returns the pause that a 429 or 503 asks for. given is false if the response has no valid Retry-After.
+func (r *Response) RetryAfter(now time.Time) (pause time.Duration, given bool) {
+	if r.Status != http.StatusTooManyRequests && r.Status != http.StatusServiceUnavailable {
+		return 0, false
+	}
 	text := r.Header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(seconds) * time.Second
+		return min(time.Duration(seconds)*time.Second, maxRetryAfter), true
 	}
 	if at, err := http.ParseTime(text); err == nil {
-		return max(0, at.Sub(now))
+		return min(max(0, at.Sub(now)), maxRetryAfter), true
 	}
-	return 0
+	return 0, false
 }
 
 // fields returns the content of HTTPResponseHeader.
@@ -100,10 +104,10 @@ func (r *Response) Tree(input *esql.Node, domain string) (*esql.Node, error) {
 	return root, message.AddBody(root, domain, r.Body, o)
 }
 
-// Message builds the reply of a leg to the request with a descriptor.
-func (r *Response) Message(request *mqi.MD, domain string) (message.Message, error) {
+// Message builds the reply of a leg to the request with a descriptor and an Idempotency-Key.
+func (r *Response) Message(request *mqi.MD, key, domain string) (message.Message, error) {
 	domain, o := r.content(domain)
-	m, err := message.NewResponse(r.fields(), domain, r.Body, o)
+	m, err := message.NewResponse(append(r.fields(), message.HTTPField{Name: keyField, Value: printable(key)}), domain, r.Body, o)
 	m.MD.MsgType, m.MD.CorrelID = mqi.MQMT_REPLY, request.MsgID
 	m.MD.Persistence, m.MD.Priority = request.Persistence, request.Priority
 	return m, err

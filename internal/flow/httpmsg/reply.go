@@ -82,46 +82,60 @@ func (r *Reply) readHeader(header *esql.Node) error {
 
 // readBody is WriteContent without the media types that a browser would run.
 func (r *Reply) readBody(root *esql.Node, o esql.ParseOptions) (err error) {
-	r.Body, err = writeContent(root, r.Header, o, func(media string) bool { return !activeType().MatchString(media) })
+	if stated := r.Header.Get("Content-Type"); stated != "" {
+		// A browser obeys the last of several types, whether they are in several headers or separated by commas.
+		if _, _, err := mime.ParseMediaType(stated); err != nil && strings.Contains(stated, ",") {
+			return fmt.Errorf("the Content-Type %.60q is not valid", stated)
+		}
+		r.Header.Set("Content-Type", stated)
+	}
+	r.Body, err = WriteContent(root, r.Header, o)
+	contentType := r.Header.Get("Content-Type")
+	media, _, _ := strings.Cut(contentType, ";")
+	switch {
+	case root.Child("HTTPReplyHeader") == nil && len(r.Body) == 0: // the type is that of a body which the flow has removed
+		r.Header.Del("Content-Type")
+	case contentType != "" && (activeType().MatchString(strings.ToLower(strings.TrimSpace(media))) || !strings.Contains(media, "/")):
+		r.Header.Set("Content-Type", "text/plain"+contentType[len(media):])
+	}
 	return err
 }
 
-// WriteContent returns the body of a tree, and completes the Content-Type in header. It writes XML and JSON in the charset of the
-// Content-Type, or else names the charset that they have.
+// WriteContent returns the body of a tree. If header has a Content-Type, that stays as it is, and XML and JSON are written in its charset,
+// or else in UTF-8. Otherwise header gets one that names the charset of the body.
 func WriteContent(root *esql.Node, header http.Header, o esql.ParseOptions) ([]byte, error) {
-	return writeContent(root, header, o, func(string) bool { return true })
-}
-
-func writeContent(root *esql.Node, header http.Header, o esql.ParseOptions, allows func(media string) bool) ([]byte, error) {
 	body, o, err := message.Body(root, o)
 	if err != nil || body == nil {
-		header.Del("Content-Type")
 		return nil, err
 	}
-	textType := defaultTypes[cmp.Or(body.Domain(), body.Name)]
+	textType, stated := defaultTypes[cmp.Or(body.Domain(), body.Name)], Get(header, "Content-Type")
 	inherited := message.Text(root, "Properties", "ContentType") // it may describe the request
 	if _, subtype, _ := strings.Cut(textType, "/"); !strings.Contains(inherited, subtype) {
 		inherited = ""
 	}
-	stated := cmp.Or(header.Get("Content-Type"), inherited, textType, "application/octet-stream")
-	media, params, err := mime.ParseMediaType(stated)
-	if err != nil {
-		return nil, fmt.Errorf("the Content-Type %.60q is not valid", stated)
-	}
-	if !allows(media) || !strings.Contains(media, "/") {
-		media = "text/plain"
-	}
+	contentType := cmp.Or(stated, inherited, textType, "application/octet-stream")
 	if textType != "" {
-		ccsid, err := charsetOf(stated)
+		ccsid, err := charsetOf(contentType)
 		if err != nil {
 			return nil, err
 		}
-		if ccsid != 0 || textType == "application/json" {
+		if ccsid != 0 || stated != "" || textType == "application/json" {
 			o.CCSID, o.Encoding = cmp.Or(ccsid, 1208), bigEndian
 		}
-		params["charset"] = cmp.Or(params["charset"], strings.ToLower(domain.EncodingName(o.CodePage())))
 	}
-	header.Set("Content-Type", mime.FormatMediaType(media, params))
+	if stated == "" {
+		media, params, err := mime.ParseMediaType(contentType)
+		if err != nil {
+			return nil, fmt.Errorf("the Content-Type %.60q is not valid", contentType)
+		}
+		if textType != "" {
+			params["charset"] = cmp.Or(params["charset"], strings.ToLower(domain.EncodingName(o.CodePage())))
+		}
+		if !strings.Contains(media, "/") {
+			media = "text/plain"
+		}
+		Set(header, "Content-Type", mime.FormatMediaType(media, params))
+	}
 	return message.WriteBody(body, o)
 }
 

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"mime"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,6 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql/domain"
 	"github.com/qmgrd/qmgrd/internal/flowdef/message"
@@ -35,6 +37,11 @@ type Request struct {
 // TraceContext returns the W3C headers, unchecked.
 func (r *Request) TraceContext() trace.Context {
 	return trace.Context{Parent: r.header.Get("Traceparent"), State: r.header.Get("Tracestate")}
+}
+
+// Key returns the caller's Idempotency-Key, or "", and the user who has sent it.
+func (r *Request) Key() (key, user string) {
+	return r.header.Get("Idempotency-Key"), r.header.Get("X-Remote-User")
 }
 
 // NewRequest copies what a flow may see of r. path is the part after /flows.
@@ -63,19 +70,38 @@ func hasAnyPrefix(name string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
+// charsetParameter finds the charset even among parameters that are not well formed, such as the unquoted action of SOAP 1.2.
+var charsetParameter = lazy.Regexp(`(?i);\s*charset\s*=\s*["']?([^"';\s]+)`)
+
 // charsetOf returns the CCSID of a content type, or 0 if it names none.
 func charsetOf(contentType string) (int64, error) {
-	_, params, _ := mime.ParseMediaType(contentType) // a malformed one has no parameters
-	ccsid := domain.CodePageOf(params["charset"])
-	if ccsid == 0 && params["charset"] != "" {
-		return 0, fmt.Errorf("the charset %.40q is not supported", params["charset"])
+	match := charsetParameter().FindStringSubmatch(contentType)
+	if match == nil {
+		return 0, nil
+	}
+	ccsid := domain.CodePageOf(match[1])
+	if ccsid == 0 {
+		return 0, fmt.Errorf("the charset %.40q is not supported", match[1])
 	}
 	return ccsid, nil
 }
 
-// CodingOf returns the coding of a body: the charset of its content type if that is known, else the one that it declares, else UTF-8.
+// hasUTF16Mark reports whether a body begins with the byte-order mark of UTF-16.
+func hasUTF16Mark(body []byte) bool {
+	if len(body) < 2 {
+		return false
+	}
+	_, err := unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM).NewDecoder().Bytes(body[:2])
+	return err == nil
+}
+
+// CodingOf returns the coding of a body: UTF-16 if it has that byte-order mark, else the charset of its content type if that is known,
+// else the one that it declares, else UTF-8.
 func CodingOf(contentType string, body []byte) esql.ParseOptions {
 	ccsid, _ := charsetOf(contentType)
+	if ccsid != 1202 && hasUTF16Mark(body) {
+		ccsid = 1200 // the parsers take the byte order from the mark
+	}
 	o := esql.ParseOptions{CCSID: cmp.Or(ccsid, domain.DeclaredCodePage(body), 1208), Encoding: mqi.MQENC_NATIVE}
 	if o.CCSID == 1200 {
 		o.Encoding = bigEndian

@@ -4,7 +4,7 @@ import { commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
 import { number } from './format.js';
 import { Pager } from './pager.js';
-import { link, stack, statusBadge, table } from './widgets.js';
+import { badge, link, stack, statusBadge, table } from './widgets.js';
 
 /**
  * @import { Row } from './api.js'
@@ -26,10 +26,14 @@ const callColumns = [
   ['Last error', node => node.lasterr ?? ''],
 ];
 
+/** A running flow is not green while the calls of a node fail. @param {Row} flow */
+const flowStatus = flow => (flow.status === 'RUNNING' && /\bCALLS\b/.test(String(flow.warn))
+  ? badge('warn', 'RUNNING, calls fail') : statusBadge(flow.status));
+
 /** @param {Row[]} flows */
 const flowTable = flows => table('Flows', flows, [
   ['Flow', f => link('flow', { name: f.flow }, f.flow)],
-  ['Status', f => statusBadge(f.status)],
+  ['Status', flowStatus],
   counter('In', 'msgsin'), counter('Out', 'msgsout'), counter('Threads', 'threads'),
   counter('Backouts', 'backouts'), counter('Exceptions', 'exceptions'),
   ['Last error', f => f.lasterr],
