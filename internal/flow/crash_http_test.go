@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strconv"
@@ -100,10 +101,16 @@ func killWebBookings(t *testing.T, onActive func(step func(*testnet.Node)), kill
 	kills, perKill, random := testnet.Rounds(t, 2, 10), testnet.Rounds(t, 30, 100), testnet.Rand(t)
 	seen := &witness{keys: map[[2]string][]string{}}
 	url := newBackEnd(t, nil, seen.ServeHTTP).URL
-	onActive(func(n *testnet.Node) { server{n, t}.run(webBookings(url)) })
+	payments := &witness{keys: map[[2]string][]string{}}
+	onActive(func(n *testnet.Node) {
+		server{n, t}.run(webBookings(url) + webPayments(newBackEnd(t, nil, payments.serveOrFail).URL))
+	})
 	for round := range kills {
 		target := seen.count() + 1 + random.IntN(perKill)
-		onActive(func(n *testnet.Node) { n.PutMessage("F.IN", numberedBookings(1+round*perKill, perKill)...) })
+		onActive(func(n *testnet.Node) {
+			n.PutMessage("PAY.IN", numberedBookings(1+round*perKill, perKill)...)
+			n.PutMessage("F.IN", numberedBookings(1+round*perKill, perKill)...)
+		})
 		for began := time.Now(); seen.count() < target && time.Since(began) < testnet.Timeout; {
 			time.Sleep(time.Millisecond)
 		}
@@ -112,12 +119,56 @@ func killWebBookings(t *testing.T, onActive func(step func(*testnet.Node)), kill
 	onActive(func(n *testnet.Node) {
 		s := server{n, t}
 		s.awaitDepth("O.OUT", kills*perKill)
+		s.awaitDepth("PAY.DONE", kills*perKill)
 		// A second response for a folder would be an unknown reply.
-		for _, queues := range []string{"F.*", "R.*", requestQueue, stateQueues, "O.UNK", "O.TMO", "BO", "DLQ"} {
+		for _, queues := range []string{"F.*", "R.*", requestQueue, stateQueues, "O.UNK", "O.TMO", "BO"} {
 			s.awaitEmpty(queues)
 		}
 		checkWebBookings(t, s, seen, kills*perKill)
+		checkWebPayments(t, s, payments, kills*perKill)
 	})
+}
+
+// webPayments has a leg that belongs to no aggregation.
+func webPayments(url string) string {
+	return "DEFINE QLOCAL(PAY.IN) BOTHRESH(99) MAXDEPTH(999999); DEFINE QLOCAL(PAY.DONE) MAXDEPTH(999999)\n" +
+		flowScript("PAY", "IN MQINPUT QNAME(PAY.IN); CALL HTTPREQ URL('"+url+"') REPLYQ(PAY.DONE) REPEAT(YES); IN > CALL")
+}
+
+// serveOrFail answers 500 to the requests whose number ends in 0.
+func (w *witness) serveOrFail(response http.ResponseWriter, r *http.Request) {
+	echoed := httptest.NewRecorder()
+	w.ServeHTTP(echoed, r)
+	if strings.HasSuffix(echoed.Body.String(), "0</Reply>") {
+		response.WriteHeader(http.StatusInternalServerError)
+	}
+	_, _ = response.Write(echoed.Body.Bytes())
+}
+
+// checkWebPayments wants one key and one response for each request, and one dead letter for each that has failed.
+func checkWebPayments(t *testing.T, s server, seen *witness, total int) {
+	responses, failed, dead := map[[24]byte]int{}, map[[24]byte]int{}, map[[24]byte]int{}
+	s.browse("PAY.DONE", func(m *mq.Message) {
+		responses[m.CorrelID]++
+		if strings.HasSuffix(string(m.Body), "0</Reply>") {
+			failed[m.CorrelID]++
+		}
+	})
+	s.browse("DLQ", func(m *mq.Message) { dead[m.MsgID]++ })
+	if len(responses) != total || len(failed) != total/10 || !maps.Equal(failed, dead) {
+		t.Errorf("of %d payments, %d have a response, %d have failed, and %d are dead letters", total, len(responses), len(failed), len(dead))
+	}
+	seen.mu.Lock()
+	defer seen.mu.Unlock()
+	distinct := map[string]bool{}
+	for _, keys := range seen.keys {
+		for _, key := range keys {
+			distinct[key] = true
+		}
+	}
+	if len(seen.keys) != total || len(distinct) != total {
+		t.Errorf("%d payments were sent as %d requests with %d keys", total, len(seen.keys), len(distinct))
+	}
 }
 
 func checkWebBookings(t *testing.T, s server, seen *witness, total int) {
@@ -149,46 +200,50 @@ func checkWebBookings(t *testing.T, s server, seen *witness, total int) {
 	t.Logf("%d bookings; %d calls were repeated", total, seen.calls-2*total)
 }
 
-// The previous release cannot run the flow, but must start, run the others, and keep the flow and its requests for the upgrade.
-func TestStoredCallsAndTimersBetweenReleases(t *testing.T) {
+// A replicated queue manager moves between the releases while calls are in progress. Each call keeps its key, except that the
+// previous release derives another for a step whose input the current one has put.
+func TestCallsKeepTheirKeysBetweenReleases(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	r := testnet.NewReleasedReplicated(t, "QM1", testnet.PreviousRelease)
+	r := testnet.NewReleasedReplicated(t, "QM1", testnet.EleventhRelease)
 	r.Start()
-	upgraded := r.Instances[0]
-	upgraded.Upgrade()
-	makeActive(t, r, upgraded)
-	available := make(chan struct{})
+	seen, available := &witness{keys: map[[2]string][]string{}}, make(chan struct{})
 	b := newBackEnd(t, nil, func(w http.ResponseWriter, request *http.Request) {
-		body, _ := io.ReadAll(request.Body)
+		seen.ServeHTTP(httptest.NewRecorder(), request)
 		select {
 		case <-available:
-			_, _ = w.Write(body)
 		case <-request.Context().Done():
 		}
 	})
-	server{upgraded, t}.run(webBookings(b.URL) + flowScript("TICK", "T TIMER INTERVAL(3600); SEE TRACE TRDEST(NONE); T > SEE"))
-	upgraded.PutMessage("F.IN", numberedBookings(1, 3)...)
-	upgraded.WaitFor("DISPLAY FLSTATUS(FO) ALL", "WAITING(6)")
+	awaitCalls := func(n int) { testnet.Eventually(t, fmt.Sprint(n, " calls"), func() bool { return seen.count() >= n }) }
+	old := r.AwaitInSync()
+	server{old, t}.run(fixtureObjects() +
+		flowScript("STEP", "IN MQINPUT QNAME(R.A); CALL HTTPREQ URL('"+b.URL+"/step') TIMEOUT(3600); IN > CALL") +
+		flowScript("LEG", "IN MQINPUT QNAME(R.B); CALL HTTPREQ URL('"+b.URL+"/leg') TIMEOUT(3600) REPLYQ(O.OUT); IN > CALL"))
+	old.PutMessage("R.A", numberedBookings(1, 1)...)
+	old.PutMessage("R.B", numberedBookings(2, 1)...)
+	awaitCalls(2)
+
+	upgraded := r.Instances[slices.IndexFunc(r.Instances, func(n *testnet.Node) bool { return n != old })]
+	upgraded.Upgrade()
+	makeActive(t, r, upgraded)
+	awaitCalls(4)
+	upgraded.PutMessage("R.B", numberedBookings(3, 1)...)
+	awaitCalls(5)
+	r.AwaitInSync()
 	upgraded.Kill()
-
-	r.WaitFor("DISPLAY FLSTATUS(FO) ALL", "STATUS(STOPPED)", "HTTPREQ")
-	r.WaitFor("DISPLAY FLSTATUS(TICK) ALL", "STATUS(STOPPED)")
-	r.WaitFor("DISPLAY FLSTATUS(FI) ALL", "STATUS(RUNNING)")
-	r.WaitFor("DISPLAY QLOCAL("+requestQueue+") CURDEPTH", "CURDEPTH(6)")
-	for _, n := range r.Instances[1:] { // each opens a store that has the definitions
-		n.Stop()
-		n.Launch()
-	}
-	r.WaitFor("DISPLAY FLSTATUS(FI) ALL", "STATUS(RUNNING)")
-
+	awaitCalls(8)
 	close(available)
-	for _, n := range r.Instances {
-		n.Upgrade()
+	r.WaitFor("DISPLAY QLOCAL(O.OUT) CURDEPTH", "CURDEPTH(2)")
+	r.WaitFor("DISPLAY QLOCAL(R.A) CURDEPTH", "CURDEPTH(0)")
+
+	seen.mu.Lock()
+	defer seen.mu.Unlock()
+	for request, keys := range seen.keys {
+		if len(seen.keys) != 3 || len(keys) < 2 || len(slices.Compact(slices.Clone(keys))) != 1 {
+			t.Errorf("of %d requests, %v was sent with the keys %v", len(seen.keys), request, keys)
+		}
 	}
-	r.WaitFor("DISPLAY QLOCAL(O.OUT) CURDEPTH", "CURDEPTH(3)")
-	r.WaitFor("DISPLAY FLSTATUS(TICK) ALL", "STATUS(RUNNING)")
-	r.WaitFor("DISPLAY FNODE(A) FLOW(FO) ALL", b.URL)
 }
 
 // makeActive moves the active role to one instance. It leaves that instance with the only running copy of a change, so that no other

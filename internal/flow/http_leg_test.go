@@ -133,6 +133,7 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 		r.pass(21)
 		r.want("O.OUT", "A=502")
 		r.called(2)
+		r.deadRequests(mqi.MQRC_HOST_NOT_AVAILABLE, 1)
 		r.webFinished()
 	})
 	scenario(t, "retries end within TIMEOUT and before the deadline", func(r *rig) {
@@ -157,6 +158,7 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 	})
 	scenario(t, "a hanging back end delays no other leg and no stop", func(r *rig) {
 		r.web.answers(func(c webCall) (*http.Response, error) {
+			c.arrives()
 			return c.echoAfter(map[string]float64{"A.example": 1e6}[c.URL.Host])
 		})
 		r.webPair(0, webNode("A", "MAXCALLS(256)"), webLeg("B", ""))
@@ -174,6 +176,7 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 			r.equal("result", m.body, "B=200 A=504")
 		}
 		r.called(600)
+		r.deadRequests(mqi.MQRC_BACKOUT_THRESHOLD_REACHED, 300)
 		r.webFinished()
 	})
 	scenario(t, "a request past its deadline is not sent", func(r *rig) {
@@ -264,7 +267,7 @@ func TestALegRepeatsNoCall(t *testing.T) {
 			r.equal("pause", time.Since(began), "0s")
 			r.pass(30)
 		}
-		r.pass(200)
+		r.pass(310) // four rounds of MAXCALLS, whatever the deployments
 		r.equal("responses", r.endedOnce(50), 50)
 		r.called(50)
 		r.webFinished()
@@ -325,6 +328,7 @@ func TestRequestsOfAChangedNode(t *testing.T) {
 			r.pass(60)
 			r.want("O.OUT", "A=502", "A=502")
 			r.called(0)
+			r.deadRequests(mqi.MQRC_HOST_NOT_AVAILABLE, 2)
 			r.webFinished()
 		})
 		scenario(t, name+" by a deployment", func(r *rig) {

@@ -1,6 +1,7 @@
 package flow_test
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"crypto/tls"
@@ -9,13 +10,16 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
@@ -154,7 +158,7 @@ func TestBadBackEnds(t *testing.T) {
 		{"midway", "502", "3150", "closed the connection", false},
 		{"garbage", "502", "3150", "not valid HTTP", false},
 		{"busy", "429", "429", "", true},
-		{"down", "503", "503", "", true},
+		{"down", "503", "503", "", false},
 		{"redirects", "307", "307", "", false},
 	}
 	s, bad := startServer(t), newBackEnd(t, nil, misbehave)
@@ -266,10 +270,10 @@ func TestCallsVerifyTheServerAndPresentOnlyTheirLabel(t *testing.T) {
 	}{
 		{serve(good, 0), "", "200", ""},
 		{serve(good, 0), "CERTLABL('qm')", "201", ""},
-		{serve(good, 0), "CERTLABL('none')", "502", "CERTLABL(none)"},
-		{serve(stranger.Issue("supplier", nil), 0), "", "502", "HTTPSKeyStore"},
-		{serve(ca.Issue("other", nil, func(c *x509.Certificate) { c.IPAddresses = nil }), 0), "", "502", "127.0.0.1"},
-		{serve(ca.Issue("old", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore.AddDate(0, 0, 1) }), 0), "", "502", "expired"},
+		{serve(good, 0), "CERTLABL('none') TIMEOUT(4)", "502", "CERTLABL(none)"},
+		{serve(stranger.Issue("supplier", nil), 0), "TIMEOUT(4)", "502", "HTTPSKeyStore"},
+		{serve(ca.Issue("other", nil, func(c *x509.Certificate) { c.IPAddresses = nil }), 0), "TIMEOUT(4)", "502", "127.0.0.1"},
+		{serve(ca.Issue("old", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore.AddDate(0, 0, 1) }), 0), "TIMEOUT(4)", "502", "expired"},
 		{serve(good, tls.VersionTLS11), "TIMEOUT(4)", "502", "protocol version"},
 	} {
 		s.run(callFlow("F", "URL('"+c.server.URL+"') "+c.attributes, true))
@@ -353,5 +357,105 @@ func TestCredentialsReachOnlyTheirServer(t *testing.T) {
 	}
 	if !strings.Contains(shown, "bad token: Bearer ******") {
 		t.Error("the refusal has not arrived")
+	}
+}
+
+// The service closes a connection when it is reused. A call that may be repeated is sent again, and any other fails only once.
+func TestCallsAvoidConnectionsThatTheServerCloses(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	var used sync.Map
+	b := newBackEnd(t, nil, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if _, reused := used.LoadOrStore(r.RemoteAddr, true); reused {
+			used.Clear() // a later connection may have the same port
+			answerRaw(w, "")
+		}
+	})
+	s := startServer(t)
+	for attributes, allowed := range map[string]int{"METHOD(POST)": 1, "METHOD(PUT)": 0, "METHOD(DELETE)": 0, "REPEAT(YES)": 0} {
+		s.run(callFlow("F", "URL('"+b.URL+"') "+attributes, false))
+		s.Put("F", slices.Repeat([]string{"x"}, 20)...)
+		failed := 0
+		for range 20 {
+			if !strings.HasPrefix(string(s.Get("F.OUT").Body), "200") {
+				failed++
+			}
+		}
+		if failed > allowed {
+			t.Errorf("%s: %d of 20 calls have failed", attributes, failed)
+		}
+	}
+}
+
+func TestHeadersArriveAsTheyAreWritten(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	s := startServer(t)
+	s.check(os.Mkdir(filepath.Join(s.Dir(), "credentials"), 0o700))
+	authtest.WriteFile(t, filepath.Join(s.Dir(), "credentials", "pay"), "x-API-key: q8Zr/4kTx0Lw9aBcD1eFg==\n")
+	s.run(fixtureObjects() + moduleScript("COMPUTE", "Headers", `SET OutputRoot.HTTPRequestHeader = ROW('"urn:get"' AS SOAPAction,
+		'shop' AS "user-agent", 'order-1' AS "Idempotency-Key", 'replaced' AS "X-Api-Key"); SET OutputRoot.JSON.Data.a = 1;`) +
+		flowScript("F", "IN MQINPUT QNAME(F.IN); H COMPUTE MODULE(Headers); IN > H > CALL;"+
+			"CALL HTTPREQ URL('http://"+l.Addr().String()+"') CREDS('pay') REPLYQ(HELD)"))
+	s.Put("F.IN", "x")
+	s.check(l.(*net.TCPListener).SetDeadline(time.Now().Add(testnet.Timeout)))
+	conn, err := l.Accept()
+	s.check(err)
+	defer conn.Close()
+	var raw strings.Builder
+	request, err := http.ReadRequest(bufio.NewReader(io.TeeReader(conn, &raw)))
+	s.check(err)
+	_, _ = io.Copy(io.Discard, request.Body)
+	for _, line := range []string{`SOAPAction: "urn:get"`, "user-agent: shop", "Idempotency-Key: order-1", "x-API-key: q8Zr/4kTx0Lw9aBcD1eFg=="} {
+		name, _, _ := strings.Cut(line, ":")
+		if !strings.Contains(raw.String(), "\r\n"+line+"\r\n") || len(request.Header.Values(name)) != 1 {
+			t.Errorf("the request should have %s, and no other such header:\n%s", line, &raw)
+		}
+	}
+	_, err = io.WriteString(conn, "HTTP/1.1 401 No\r\nContent-Length: 26\r\n\r\n"+`q8Zr\/4kTx0Lw9aBcD1eFg%3D.`)
+	s.check(err)
+	if response := string(s.Get("HELD").Body); !strings.Contains(response, `q8Zr\/****************%3D.`) {
+		t.Errorf("the escaped secret is not masked: %q", response)
+	}
+}
+
+func TestARefreshAddsASupplierWithoutChangingThePort(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	ca, address := authtest.NewCA(t), testnet.FreeAddr(t)
+	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Args: []string{"--http", address}}), t}
+	presented := func() string {
+		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true})
+		s.check(err)
+		defer conn.Close()
+		return conn.ConnectionState().PeerCertificates[0].Subject.CommonName
+	}
+	install := func(label string, usage x509.ExtKeyUsage) {
+		own := ca.Issue(label, nil, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{usage} })
+		authtest.WriteFile(t, filepath.Join(s.Dir(), "ssl", label+".pem"), own.PEM)
+	}
+	b := newBackEnd(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("supplier", nil).Certificate}, ClientAuth: tls.RequireAnyClientCert}, echo)
+	s.run(callFlow("F", "URL('"+b.URL+"') CERTLABL('buyer')", false))
+	install("buyer", x509.ExtKeyUsageClientAuth)
+	authtest.WriteFile(t, filepath.Join(s.Dir(), "suppliers.pem"), ca.PEM())
+	ini, err := os.ReadFile(filepath.Join(s.Dir(), "qm.ini"))
+	s.check(err)
+	authtest.WriteFile(t, filepath.Join(s.Dir(), "qm.ini"), string(ini)+"\nSSL:\nHTTPSKeyStore=suppliers.pem\n")
+	s.MQSC("REFRESH SECURITY TYPE(SSL)")
+	s.Put("F", "x")
+	s.expect("F", "200", "")
+	if name := presented(); name != "QM1" {
+		t.Errorf("the port presents %s instead of its generated certificate", name)
+	}
+	install("server", x509.ExtKeyUsageServerAuth)
+	shown := s.MQSC("REFRESH SECURITY TYPE(SSL)")
+	if name := presented(); name != "server" || !strings.Contains(shown, "the HTTPS port and listeners now present certificate server") {
+		t.Errorf("the port presents %s, and the refresh has said:\n%s", name, shown)
 	}
 }

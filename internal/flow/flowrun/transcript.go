@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/flow/httpcall"
 	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -147,6 +148,9 @@ func (r *runner) addMessage(destination string, md mqi.MD, body []byte) {
 		if text, valid := charset.Decode(body); valid {
 			body = []byte(text)
 		}
+	}
+	if request, err := httpcall.DecodeRecord(md.Format, body); err == nil {
+		body = request.Text()
 	}
 	e.lines = bodyLines(body)
 	r.addLocked(e)
