@@ -465,6 +465,8 @@ test('an HTTPREQ node shows its calls, and why the last has failed', async () =>
     START FLOW(POLL)`);
   await open(page, 'flow?name=POLL');
   await see(page, '[aria-label=Nodes] tr:has(td:nth-child(7):text-is("1"))', 'HTTPREQ', 'CREDS(absent)');
+  await open(page, 'flows');
+  await see(page, '[aria-label=Flows] tr:has(a:text-is("POLL"))', 'calls fail', 'CREDS(absent)');
   qm.mqsc('STOP FLOW(POLL)\nDELETE FLOW(POLL)');
 });
 

@@ -429,7 +429,7 @@ func TestARefreshAddsASupplierWithoutChangingThePort(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	ca, address := authtest.NewCA(t), testnet.FreeAddr(t)
-	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Args: []string{"--http", address}}), t}
+	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, INI: "HTTPS:\nAddress=" + address + "\n"}), t}
 	presented := func() string {
 		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true})
 		s.check(err)

@@ -443,7 +443,7 @@ func TestWhatIsSent(t *testing.T) {
 		r.flow("F", webStep, stepPrepare, stepFails)
 		r.put("F.IN", `{"to":{"QueryString":{"id":[4,"a b"],"none":[],"lat":5.252e1}},"header":{"X-Id":[4,5]}}`)
 		c := r.called(1)[0]
-		r.equal("query and header", []any{c.URL.RawQuery, c.Header["X-Id"]}, "[id=4&id=a%20b&lat=52.52 [4 5]]")
+		r.equal("query and header", []any{c.URL.RawQuery, c.Header["X-Id"]}, "[id=4&id=a%20b&none&lat=52.52 [4 5]]")
 		for _, input := range []string{`"to":{"QueryString":{"id":{"a":1}}}`, `"to":{"QueryString":{"id":[[1]]}}`, `"header":{"A":[{"b":1}]}`} {
 			r.put("F.IN", "{"+input+"}")
 			r.equal("failures of "+input, len(r.drain("O.CATCH.IN")), 1)

@@ -162,12 +162,12 @@ func withQuery(address string, fields *esql.Node) (string, error) {
 
 // valuesOf returns the value of a field of a query or a header, or the items if it is an array. folder names its parent in an error.
 func valuesOf(field *esql.Node, folder string) (values []esql.Value, err error) {
-	isArray := field.Type == esql.JSONArray
-	if !isArray && (field.First() == nil || !field.Value().IsNull()) {
+	if field.First() == nil || !field.Value().IsNull() {
 		return []esql.Value{field.Value()}, nil
 	}
 	for item := field.First(); item != nil; item = item.Next() {
-		if !isArray || item.First() != nil || item.Type == esql.JSONArray {
+		isItem := field.Type == esql.JSONArray || item.Name == "Item" // a copy from a JSON body keeps only the names of its items
+		if !isItem || item.First() != nil {
 			return nil, fmt.Errorf("the field %.60q of %s must be a value, or an array of values", field.Name, folder)
 		}
 		values = append(values, item.Value())
