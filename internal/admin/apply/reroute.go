@@ -22,7 +22,7 @@ var routeAttributes = map[objdef.Class][]string{
 	objdef.ClassQueue: {"TARGET", "TARGTYPE", "RNAME", "RQMNAME", "XMITQ", "USAGE", "STREAMQ", "STRMQOS"},
 	objdef.ClassQmgr:  {"DEFXMITQ"},
 	objdef.ClassSub:   {"DEST", "DESTQMGR", "DESTCORL", "REQONLY"},
-	objdef.ClassTopic: topicKeywords(),
+	objdef.ClassTopic: append(topicKeywords(), "CUSTOM"), // that can hold a CAPEXPRY
 }
 
 func topicKeywords() (keywords []string) {

@@ -14,7 +14,7 @@ import (
 )
 
 // readByPort are the attributes that a channel reads when it binds. Each connection reads the others.
-var readByPort = []string{"LOCLADDR", "PORT", "BACKLOG"}
+var readByPort = []string{"LOCLADDR", "PORT", "BACKLOG", "SSLKEYR"}
 
 // Running is the unapplied.Source of the open ports.
 func (s *Set) Running(c *unapplied.Catalog) (runs []unapplied.Run) {
