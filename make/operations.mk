@@ -8,11 +8,11 @@ crash-backup: ## restore many backups taken under transactional load
 crash-diff: ## compare qmgrd diff with the effect of 100 generated scripts
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m ./internal/admin/diff
 
-crash-apply: ## apply and undo 300 random changes under counted traffic, and kill a switch of subscriptions 100 times
+crash-apply: ## apply and undo 300 random changes under counted traffic, switch subscriptions over changing retained values, and kill switches
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -v -run 'ChangesUnderTraffic|ChangeUnderTraffic.|KillDuringASwitch' ./internal/admin/apply
 
-bench-switch: ## measure how long puts wait while an apply replaces 10,000 subscriptions
-	$(GO) test -run '^$$' -bench Switch -benchtime 5x ./internal/admin/apply
+bench-switch: ## measure how long puts wait while an apply replaces 10,000 subscriptions, and beside opens that are stuck
+	$(GO) test -run '^$$' -bench 'Switch|StuckOpen' -benchtime 5x ./internal/admin/apply
 
 bench-metrics: ## time a scrape of 50,000 queues
 	$(GO) test -run '^$$' -bench Scrape -benchmem ./internal/tests/testnet/operations

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,39 +88,32 @@ func TestKillDuringASwitchLeavesTheOldSubscriptionsOrTheNew(t *testing.T) {
 	t.Logf("%d kills left the old definitions, and %d the new ones", outcomes[false], outcomes[true])
 }
 
-// BenchmarkSwitch reports the longest time that a publisher waits during a switch of 10,000 subscriptions.
+// BenchmarkSwitch reports the longest time that a publisher waits during a switch of 10,000 subscriptions over 100,000 retained
+// publications. Each subscription gets ten of them, and another ten after each switch.
 func BenchmarkSwitch(b *testing.B) {
-	const subscriptions = 10_000
+	const subscriptions, retained = 10_000, 100_000
 	n := testnet.Start(b, "QM1", testnet.Options{Process: true})
-	base := export(n)
-	script := func(g int) string {
-		return base + strings.Replace(generation(g, subscriptions), fmt.Sprintf("GEN.%d.T", g), "T", 1)
-	}
-	n.Apply(script(0), apply.Run, true)
-	c, g := n.Connect(), 0
-	var waits []time.Duration
-	for b.Loop() {
-		var longest time.Duration
-		var stop atomic.Bool
-		var running sync.WaitGroup
-		running.Go(func() {
-			for ; !stop.Load(); time.Sleep(time.Millisecond) {
-				began := time.Now()
-				if err := c.Publish(b.Context(), "other", mq.NewText("x"), mq.PubOptions{}); err != nil {
-					b.Error(err)
-					return
-				}
-				longest = max(longest, time.Since(began))
-			}
-		})
-		g++
-		report := n.Apply(script(g), apply.Run, true)
-		stop.Store(true)
-		running.Wait()
-		if waits = append(waits, longest); report.Failed() {
-			b.Fatal(report.Failures)
+	base, c := export(n), n.Connect()
+	for i := range retained {
+		m := mq.NewText("value")
+		m.Persistence = mq.Persistent
+		err := c.Publish(b.Context(), fmt.Sprintf("t/%d/%d", i%subscriptions, i), m,
+			mq.PubOptions{Retain: true, PutOptions: mq.PutOptions{Syncpoint: true}})
+		if err == nil && i%1000 == 999 {
+			err = c.Commit(b.Context())
+		}
+		if err != nil {
+			b.Fatal(err)
 		}
 	}
-	slices.Sort(waits)
-	b.ReportMetric(float64(waits[len(waits)/2].Microseconds())/1000, "ms-longest-put")
+	run := func(round int) *apply.Report {
+		var script strings.Builder
+		for i := range subscriptions {
+			fmt.Fprintf(&script, "DEFINE SUB(S%d.%d) TOPICSTR('t/%d/+') DEST(A) DESTCORL(%048X) SELECTOR('x IS NULL OR x = %[2]d')\n",
+				i, i%2*round, (i+round)%subscriptions, i+1)
+		}
+		return n.Apply(base+"DEFINE QLOCAL(A) MAXDEPTH(999999999)\n"+script.String(), apply.Run, true)
+	}
+	run(0)
+	reportLongestPut(b, n, run)
 }
