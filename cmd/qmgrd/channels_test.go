@@ -29,14 +29,18 @@ type heldClient struct {
 	got  chan error // the end of the get that waits
 }
 
-// cmdMQHold connects a client that stays: mqhold NAME ADDR CHANNEL [wait=QUEUE]. With wait it gets from a queue, for ever.
+// cmdMQHold connects a client that stays: mqhold NAME ADDR CHANNEL [wait=QUEUE|tls=DIR]. With wait it gets from a queue, for ever.
 func cmdMQHold(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 3 {
-		ts.Fatalf("usage: mqhold NAME ADDR CHANNEL [wait=QUEUE]")
+		ts.Fatalf("usage: mqhold NAME ADDR CHANNEL [wait=QUEUE|tls=DIR]")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
-	c, err := mq.Connect(ctx, mq.Options{Addr: args[1], Channel: args[2], ApplName: args[0]})
+	o := mq.Options{Addr: args[1], Channel: args[2], ApplName: args[0]}
+	if dir, withTLS := strings.CutPrefix(args[len(args)-1], "tls="); withTLS {
+		o.TLS, args = clientTLS(ts, dir, nil), args[:len(args)-1]
+	}
+	c, err := mq.Connect(ctx, o)
 	ts.Check(err)
 	h := &heldClient{conn: c, got: make(chan error, 1)}
 	held.Store(heldKey{ts.Getenv("WORK"), args[0]}, h)

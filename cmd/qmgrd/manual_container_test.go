@@ -64,17 +64,17 @@ func TestComposeRecipeRunsAsPrinted(t *testing.T) {
 func TestKubernetesRecipeRunsAsPrinted(t *testing.T) {
 	testtier.Long(t)
 	page, err := os.ReadFile("../../docs/kubernetes.md")
-	refresh := regexp.MustCompile("Apply a renewed certificate \\| `(.*)`").FindSubmatch(page)
-	if refresh == nil {
-		t.Fatalf("the refresh command is missing: %v", err)
+	applies := regexp.MustCompile("Apply changed MQSC \\| `(.*)`").FindSubmatch(page)
+	if applies == nil {
+		t.Fatalf("the command that applies MQSC is missing: %v", err)
 	}
 	runContainerGuide(t, productionSecrets+guide.Find(t, "kubernetes.md", "kubectl apply")+admitsOnlyOrders+fmt.Sprintf(`
 (umask 077 && echo changed-secret >changed.txt)
 kubectl create secret generic qm1-users --from-file=orders=changed.txt
 for _ in $(seq 60); do if put --user orders --password-file changed.txt; then break; fi; sleep 1; done
 { put --user orders --password-file password.txt 2>&1 || true; } | grep 'reason 2035'
-%s
-put --user orders --password-file changed.txt`, strings.ReplaceAll(string(refresh[1]), `\|`, "|")))
+%s | grep 'Nothing to change'
+put --user orders --password-file changed.txt`, applies[1]))
 }
 
 func TestImageServesKeysOfAnyName(t *testing.T) {

@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 var longScripts = []string{"bench.txt", "bench_cluster.txt", "bench_failover.txt", "bench_routes.txt", "group_recovery.txt",
 	"bench_outage.txt",
 	"group_removed.txt", "group_return.txt", "key_backups.txt", "npmclass_large.txt", "security_group.txt", "security_group_rules.txt",
-	"users_reload.txt"}
+	"keys_reload.txt", "users_reload.txt"}
 
 // TestScripts runs what an operator would type: testdata/script.
 func TestScripts(t *testing.T) { runScripts(t, false) }

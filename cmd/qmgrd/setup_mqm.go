@@ -40,8 +40,15 @@ StateDirectory=
 ReadWritePaths=/var/mqm
 ExecStart=
 ExecStart=%q start %%I --data /var/mqm/qmgrs
+ExecReload=
+ExecReload=%q --data /var/mqm/qmgrs --command "REFRESH SECURITY TYPE(SSL)" %%I
 `
 )
+
+// unitSettingsFor returns the settings for a qmgrd, and for the runmqsc beside it.
+func unitSettingsFor(self string) string {
+	return fmt.Sprintf(unitSettings, self, filepath.Join(filepath.Dir(self), "runmqsc"))
+}
 
 func setupMQMCommand(e *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "setup-mqm", Short: "give this host IBM's layout: /opt/mqm, /var/mqm and the user mqm", Args: cobra.NoArgs,
@@ -78,7 +85,7 @@ func setupMQM(e *cli.Env) error {
 	if err := addMQMAccount(); err != nil {
 		return err
 	}
-	if err := writeSetting(unitDropIn, fmt.Sprintf(unitSettings, self)); err != nil {
+	if err := writeSetting(unitDropIn, unitSettingsFor(self)); err != nil {
 		return err
 	}
 	if err := writeSetting(paths.MQMSwitch, "While this file exists, root and the group mqm use /var/mqm/qmgrs.\n"); err != nil {
@@ -116,7 +123,7 @@ func addExtras(self string) error {
 	if err := addSample(samplesDir+"/installMQXRService_unix.mqsc", mqttService); err != nil {
 		return err
 	}
-	unit := strings.ReplaceAll(systemd.Unit, "@PREFIX@/bin/qmgrd", "qmgrd") + "\n" + fmt.Sprintf(unitSettings, self)
+	unit := strings.ReplaceAll(systemd.Unit, "@PREFIX@/bin/", "") + "\n" + unitSettingsFor(self)
 	_, unit, _ = strings.Cut(unit, "\n") // its first line describes the packaged unit
 	if err := vfs.ReplaceBytes(paths.MQMInstallation+"/samp/mqmonitor@.service", 0o644, []byte(monitorHeading+unit)); err != nil {
 		return err

@@ -117,7 +117,9 @@ func (s *security) startSecurity() {
 func (s *security) loadKeysAtStart() {
 	warnings, err := s.loadKeys()
 	if err != nil {
-		s.keyCheck.failedAtStart.Store(new(keySettingsOf(s.qm.QmgrDef())))
+		settings := keySettingsOf(s.qm.QmgrDef())
+		s.keyCheck.failedAtStart.Store(&settings)
+		s.keyCheck.loadedWith.Store(&settings)
 		s.log.Error().Str(obs.FieldAMQ, "AMQ9657E").Err(err).Msg("keys and certificates cannot be used")
 	}
 	s.warn(warnings...)
@@ -125,7 +127,8 @@ func (s *security) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (s *security) loadKeys() (warnings []string, err error) {
-	advice, err := loadInto(s.keys, keySettingsOf(s.qm.QmgrDef()), s.channelLabels())
+	settings := keySettingsOf(s.qm.QmgrDef())
+	advice, err := loadInto(s.keys, settings, s.channelLabels())
 	warnings = s.loadLoginIssuers()
 	if advice != "" && err != nil {
 		return warnings, err
@@ -135,6 +138,7 @@ func (s *security) loadKeys() (warnings []string, err error) {
 	}
 	if err == nil {
 		s.keyCheck.failedAtStart.Store(nil)
+		s.keyCheck.loadedWith.Store(&settings)
 		s.logHTTPSCertificate()
 		defs := s.definitions(objdef.ClassQmgr, objdef.ClassChannel)
 		for _, f := range append(choiceFindings(s.keys, defs), usageFindings(s.keys, s.qm.QmgrDef(), defs)...) {

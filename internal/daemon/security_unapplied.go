@@ -61,6 +61,8 @@ type keyCheck struct {
 	latest  atomic.Pointer[keyComparison]
 	// failedAtStart has the settings with which the start could load no keys, until a refresh succeeds.
 	failedAtStart atomic.Pointer[keySettings]
+	// loadedWith has the settings of the start, or of the last refresh that has succeeded.
+	loadedWith atomic.Pointer[keySettings]
 }
 
 type keyComparison struct {
