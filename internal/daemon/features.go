@@ -49,7 +49,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	d.diffs.BuiltIn = d.builtInListener
 	d.diffs.Running = d.unappliedSources()
 	d.applies = apply.New(m, d.diffs)
-	d.applies.StartUp, d.applies.FlowRuns = d.startup.texts.read, d.flows.Runs
+	d.applies.StartUp, d.applies.FlowRuns = d.startup.scriptTexts, d.flows.Runs
 	d.applies.NoAutoStart = d.opt.NoAutoStart || d.opt.Temporary != nil && d.opt.Temporary.Confined
 	return m, err
 }

@@ -8,10 +8,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
-	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/flow"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 func (d *daemon) addFlows(f *features) error {
@@ -34,9 +32,4 @@ func (d *daemon) addFlows(f *features) error {
 		d.opt.WithFlows(d.flows)
 	}
 	return nil
-}
-
-// withSources adds the files that a start-up script names in DEFINE ESQL SRCFILE.
-func (up *startup) withSources(name string, script io.Reader) io.Reader {
-	return mqsc.AttachSources(script, paths.OpenBeside(name), func(err error) { up.log.Error().Str("file", name).Msg(err.Error()) })
 }

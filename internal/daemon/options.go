@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 // VRMF is the command level that clients and the error log see.
@@ -31,6 +32,8 @@ type Options struct {
 	HTTP         string
 	HTTPInsecure bool
 	Scripts      []string // --mqsc: files, or directories whose *.mqsc run in name order
+	// Variables are replaced in all start-up scripts. If it is nil, the scripts are literal.
+	Variables *load.Variables
 	// Dev makes the objects and users that tutorials assume (docs/dev-setup.md).
 	Dev bool
 	// LowLatency keeps the processors awake while clients send much.

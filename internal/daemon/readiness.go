@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"slices"
 
 	"github.com/rs/zerolog"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/trial"
 	"github.com/qmgrd/qmgrd/internal/ha/standby"
 	"github.com/qmgrd/qmgrd/internal/ha/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 // How a waiting instance tries the steps of the start that it has not reached. readiness_serving.go has the other side.
@@ -40,13 +40,13 @@ func (p *process) newStartCheck(log *zerolog.Logger) *startCheck {
 // run adds what a start with cfg would need to what the caller knows.
 func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness.Needs, definitions trial.Source) readiness.Report {
 	c.next = cfg
-	needs.Lenient, needs.NoAutoStart = c.opt.Lenient, c.opt.NoAutoStart
-	scripts, err := c.listScripts(&cfg)
+	needs.Lenient, needs.NoAutoStart, needs.Values = c.opt.Lenient, c.opt.NoAutoStart, c.opt.Variables.ValuesOrNone()
+	scripts, err := c.scriptsToTry(&cfg)
 	if err == nil && c.canTryScripts() {
 		err = c.trials.Check(ctx, trial.Start{QueueManager: c.opt.Name, Dir: c.dir, Inserts: cfg.Inserts, Scripts: scripts,
-			Definitions: definitions, Fails: hasFailed, LacksRestriction: lacksRestriction})
+			Values: needs.Values, Definitions: definitions, Fails: hasFailed, LacksRestriction: lacksRestriction})
 	}
-	needs.Missing = append(needs.Missing, err)
+	needs.Missing = append(needs.Missing, err, c.checkVariables(scripts))
 	for _, script := range scripts {
 		if !script.Strict {
 			needs.Automatic = append(needs.Automatic, script.Name)
@@ -65,24 +65,32 @@ func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness
 	return c.checker.Check(ctx, needs)
 }
 
-// listScripts returns the files in the order of runScripts, and the first place that cannot be read.
-func (c *startCheck) listScripts(cfg *config.Config) (scripts []trial.Script, failure error) {
-	automatic := c.automaticScripts(cfg)
-	for i, place := range slices.Concat(automatic, c.opt.Scripts) {
-		files, err := config.FilesIn(place, ".mqsc")
-		if err != nil {
-			failure = cmp.Or(failure, fmt.Errorf("start-up script: %w", err))
-			continue
-		}
-		explicit := i >= len(automatic)
-		for _, name := range files {
-			if explicit {
-				scripts = slices.DeleteFunc(scripts, func(s trial.Script) bool { return !s.Strict && sameFile(s.Name, name) })
-			}
-			scripts = append(scripts, trial.Script{Name: name, Strict: explicit})
-		}
+// scriptsToTry returns the files of the start, and the first place that cannot be read.
+func (c *startCheck) scriptsToTry(cfg *config.Config) (scripts []trial.Script, failure error) {
+	files, _, err := c.listScripts(cfg)
+	for _, file := range files {
+		scripts = append(scripts, trial.Script{Name: file.name, Strict: !file.auto})
 	}
-	return scripts, failure
+	if err != nil {
+		return scripts, fmt.Errorf("start-up script: %w", err)
+	}
+	return scripts, nil
+}
+
+// checkVariables returns the forgotten variable that would end the start. It leaves a file that cannot be read to the other checks.
+func (c *startCheck) checkVariables(scripts []trial.Script) error {
+	if c.opt.Variables == nil {
+		return nil
+	}
+	var texts []load.Script
+	for _, script := range scripts {
+		text, err := readIfRegular(script.Name)
+		if err != nil || text == nil {
+			return nil
+		}
+		texts = append(texts, load.Script{Name: script.Name, Text: text})
+	}
+	return cmp.Or(load.CheckUsed(texts, c.opt.Variables.Assigned), load.CheckValues(texts, c.opt.Variables.Values, nil, func(string) {}))
 }
 
 // canTryScripts is false if no failure ends the start, or if the scripts can use objects that the copy lacks: those of --dev, or

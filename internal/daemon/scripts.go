@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
@@ -65,34 +67,57 @@ func (p *process) automaticScripts(cfg *config.Config) []string {
 	return auto
 }
 
-// runScripts runs the automatic configuration and then --mqsc, before connections are accepted.
+// startUpFile is a script that a start runs.
+type startUpFile struct {
+	name string
+	auto bool // see script.auto
+}
+
+// listScripts returns the files of the automatic configuration and then those of --mqsc. A file that both name runs once, where --mqsc
+// names it. empty are the directories without a script, and failure is that of the first place that cannot be read.
+func (p *process) listScripts(cfg *config.Config) (files []startUpFile, empty []string, failure error) {
+	automatic := p.automaticScripts(cfg)
+	for i, place := range slices.Concat(automatic, p.opt.Scripts) {
+		names, err := load.ScriptsIn(place)
+		if err != nil {
+			failure = cmp.Or(failure, err)
+			continue
+		}
+		if len(names) == 0 && place != containerScripts {
+			empty = append(empty, place)
+		}
+		auto := i < len(automatic)
+		for _, name := range names {
+			if !auto {
+				files = slices.DeleteFunc(files, func(f startUpFile) bool { return f.auto && sameFile(f.name, name) })
+			}
+			files = append(files, startUpFile{name, auto})
+		}
+	}
+	return files, empty, failure
+}
+
+// runScripts runs the start-up scripts, before connections are accepted.
 func (up *startup) runScripts(ctx context.Context) error {
 	if up.opt.ResetDefaults {
 		return up.resetDefaults(ctx)
 	}
-	auto := up.automaticScripts(&up.cfg)
 	up.early = up.earlyListeners()
-	var explicit []string
-	for _, place := range up.opt.Scripts {
-		files, _ := config.FilesIn(place, ".mqsc") // an error is reported below
-		explicit = append(explicit, files...)
+	files, empty, err := up.listScripts(&up.cfg)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrScript, err)
 	}
-	for i, place := range slices.Concat(auto, up.opt.Scripts) {
-		files, err := config.FilesIn(place, ".mqsc")
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrScript, err)
-		}
-		if len(files) == 0 && place != containerScripts {
-			up.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
-		}
-		for _, name := range files {
-			if i < len(auto) && slices.ContainsFunc(explicit, func(other string) bool { return sameFile(name, other) }) {
-				continue // it runs once, where --mqsc names it
-			}
-			s := &script{startup: up, name: name, id: auth.System(up.opt.Name), auto: i < len(auto)}
-			if err := s.runFile(ctx); err != nil {
-				return err
-			}
+	for _, place := range empty {
+		up.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
+	}
+	texts, err := up.readWithVariables(ctx, files)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrScript, err)
+	}
+	for _, file := range files {
+		s := &script{startup: up, name: file.name, id: auth.System(up.opt.Name), auto: file.auto}
+		if err := s.runFile(ctx, texts); err != nil {
+			return err
 		}
 	}
 	if err := up.moveListeners(ctx); err != nil {
@@ -107,20 +132,25 @@ func sameFile(a, b string) bool {
 	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
-func (s *script) runFile(ctx context.Context) error {
-	f, err := os.Open(s.name)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrScript, err)
+// runFile runs the script's file, or its text if readWithVariables has read that.
+func (s *script) runFile(ctx context.Context, texts map[string][]byte) error {
+	held, isHeld := texts[s.name]
+	var text io.Reader = bytes.NewReader(held)
+	if !isHeld {
+		f, err := openUntil(ctx, s.name)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrScript, err)
+		}
+		defer f.Close()
+		text = f
 	}
-	defer f.Close()
-	defer context.AfterFunc(ctx, func() { f.Close() })() // it may be a pipe
-	info, err := f.Stat()
+	info, err := os.Stat(s.name)
 	s.rereadable = err == nil && info.Mode().IsRegular()
-	var text io.Reader = f
 	if s.auto {
-		text = s.startup.withRestrictionsReadable(s.name, f)
+		text = s.startup.withRestrictionsReadable(s.name, text)
 	}
-	if err := s.run(ctx, s.startup.withSources(s.name, text)); err != nil {
+	report := func(err error) { s.startup.log.Error().Str("file", s.name).Msg(err.Error()) }
+	if err := s.run(ctx, load.Expand(s.name, text, s.startup.opt.Variables.ValuesOrNone(), report)); err != nil {
 		return err
 	}
 	s.startup.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("startup script completed")

@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
@@ -39,7 +40,7 @@ func TextWarnings(dataDir, qm string) (warnings []string) {
 	check(filepath.Join(p.dir, "service.env"), textfile.INIComment)
 	check(cfg.KeyPasswordFile, nil)
 	for _, place := range p.automaticScripts(&cfg) {
-		scripts, err := config.FilesIn(place, ".mqsc")
+		scripts, err := load.ScriptsIn(place)
 		if err != nil {
 			warnings = append(warnings, "the start-up scripts were not checked: "+err.Error())
 		}
@@ -87,7 +88,7 @@ func hasMisencodedRestriction(script []byte, qm string) bool {
 }
 
 // withRestrictionsReadable returns an automatic script, decoded as in 0.9.0 if it could otherwise only stop the start or leave access open.
-func (up *startup) withRestrictionsReadable(name string, f *os.File) io.Reader {
+func (up *startup) withRestrictionsReadable(name string, f io.Reader) io.Reader {
 	script, err := readIfRegular(name)
 	if err != nil || !hasMisencodedRestriction(script, up.opt.Name) {
 		return f

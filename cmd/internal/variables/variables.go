@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -136,3 +137,6 @@ func (f *Flags) With(ofContext Values) Values {
 	}
 	return all
 }
+
+// AssignedNames returns the names that --var has given.
+func (f *Flags) AssignedNames() []string { return slices.Collect(maps.Keys(f.Assigned)) }

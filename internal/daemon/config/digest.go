@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"fmt"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 	"os"
 	"path/filepath"
 )
@@ -18,7 +19,7 @@ func DigestOf(dir, iniConfig string, overrides ...string) Digest {
 	}
 	sum := sha256.New()
 	for _, place := range places {
-		files, err := FilesIn(place, ".ini")
+		files, err := load.FilesIn(place, ".ini")
 		fmt.Fprintln(sum, err)
 		for _, name := range files {
 			text, err := os.ReadFile(name)

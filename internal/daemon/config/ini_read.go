@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 // urlUser matches the credentials in a URL.
@@ -29,7 +30,7 @@ func Read(dir string, overrides ...string) (Config, error) {
 		overrides = append([]string{RelativeTo(dir, c.IniConfig)}, overrides...)
 	}
 	for _, place := range overrides {
-		files, err := FilesIn(place, ".ini")
+		files, err := load.FilesIn(place, ".ini")
 		if err != nil {
 			return c, fmt.Errorf("automatic configuration: %w", err)
 		}
@@ -141,19 +142,3 @@ func ReadSettings(file string, trailing *regexp.Regexp, each func(textfile.INILi
 }
 
 func trimSpace(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }
-
-// FilesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
-// such as the ._NAME that macOS adds, are skipped.
-func FilesIn(place, ext string) ([]string, error) {
-	if st, err := os.Stat(place); err != nil || !st.IsDir() {
-		return []string{place}, err
-	}
-	list, err := os.ReadDir(place)
-	var files []string
-	for _, e := range list {
-		if name := e.Name(); !e.IsDir() && name[0] != '.' && strings.EqualFold(filepath.Ext(name), ext) {
-			files = append(files, filepath.Join(place, name))
-		}
-	}
-	return files, err
-}

@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 const (
@@ -50,10 +51,11 @@ var ErrEnded = errors.New("the queue manager has ended")
 
 // Options of Start.
 type Options struct {
-	Name    string   // QM1 if empty
-	Scripts []string // files or directories of MQSC, which run once
-	Lenient bool     // as daemon.Options.Lenient
-	Listen  string   // a loopback address for clients; a free port if empty
+	Name      string          // QM1 if empty
+	Scripts   []string        // files or directories of MQSC, which run once
+	Variables *load.Variables // of the scripts; may be nil
+	Lenient   bool            // as daemon.Options.Lenient
+	Listen    string          // a loopback address for clients; a free port if empty
 	// Standalone adds AMQP, MQTT and HTTP, admits clients on every channel, skips disk syncs, and confines the queue manager as
 	// daemon.Temporary describes.
 	Standalone bool
@@ -149,7 +151,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 		temporary.Setup, temporary.Confined = "", true
 	}
 	s.options = daemon.Options{Name: s.QueueManager, DataDir: s.Data, Listen: s.Address, Scripts: o.Scripts, Lenient: o.Lenient,
-		Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
+		Variables: o.Variables, Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
 			if o.Exit != nil {
 				_ = s.dir.remove() // the next server removes what is left
 				o.Exit(code)
@@ -169,7 +171,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 		temporary.Setup = clientSetup + fmt.Sprintf(portSetup, amqp.Port, mqtt.Port)
 	}
 	err = s.start(ctx)
-	s.options.Scripts, temporary.Setup = nil, "" // a restart must not undo what a test has altered
+	s.options.Scripts, s.options.Variables, temporary.Setup = nil, nil, "" // a restart must not undo what a test has altered
 	return err
 }
 

@@ -12,8 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
-	"github.com/qmgrd/qmgrd/internal/base/paths"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 const (
@@ -126,7 +125,7 @@ func (s Start) read(ctx context.Context) (in input, err error) {
 	sum := sha256.New()
 	fmt.Fprintln(sum, s.Scripts, s.Inserts, sha256.Sum256(in.definitions))
 	for _, script := range s.Scripts {
-		text, err := readScript(script.Name, sizeLimit()-int64(in.size))
+		text, err := readScript(script.Name, s.Values, sizeLimit()-int64(in.size))
 		if err != nil {
 			return input{}, err
 		}
@@ -139,7 +138,7 @@ func (s Start) read(ctx context.Context) (in input, err error) {
 }
 
 // readScript returns a script with the ESQL files that it names.
-func readScript(name string, limit int64) ([]byte, error) {
+func readScript(name string, values map[string]string, limit int64) ([]byte, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s can be read only once", name)
 	}
@@ -148,7 +147,7 @@ func readScript(name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	whole := mqsc.AttachSources(f, paths.OpenBeside(name), func(error) {}) // a missing source is a syntax error too
+	whole := load.Expand(name, f, values, func(error) {}) // a missing source is a syntax error too
 	text, err := io.ReadAll(io.LimitReader(whole, limit+1))
 	if int64(len(text)) > limit {
 		return nil, ErrTooLarge

@@ -40,6 +40,7 @@ type Start struct {
 	QueueManager, Dir string
 	Inserts           map[string]string
 	Scripts           []Script
+	Values            map[string]string // of their variables
 	Definitions       Source
 	// Fails reports whether a reply ends a strict script.
 	Fails func(*mqsc.Source, *attr.Reply) bool

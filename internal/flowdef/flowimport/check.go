@@ -2,29 +2,42 @@ package flowimport
 
 import (
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	loader "github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
-// Check checks ESQL files, flow files, folders, archives and MQSC scripts, and returns the number of files checked. The error
-// means that the input could not be read.
-func Check(paths ...string) (problems Problems, files int, err error) {
-	return CheckWith(nil, paths...)
-}
-
-// IsScript reports whether Check takes a path for an MQSC script.
+// IsScript reports whether a path is that of an MQSC script.
 func IsScript(path string) bool { return hasType(path, ".mqsc") }
 
-// CheckWith is Check with values for the variables of the scripts.
-func CheckWith(variables map[string]string, paths ...string) (problems Problems, files int, err error) {
-	w, err := load(slices.DeleteFunc(slices.Clone(paths), IsScript)...)
+// IsScriptFolder reports whether a path is a folder with MQSC scripts, and without the flows or archives of a toolkit project.
+func IsScriptFolder(path string) bool {
+	if !loader.IsFolder(path) {
+		return false
+	}
+	scripts, err := loader.ScriptsIn(path)
+	onlyScripts := err == nil && len(scripts) > 0
+	_ = filepath.WalkDir(path+string(filepath.Separator), func(name string, _ fs.DirEntry, _ error) error { // load reports errors
+		if onlyScripts = onlyScripts && !isProjectFile(name); !onlyScripts {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return onlyScripts
+}
+
+// Check checks MQSC scripts with the values of their variables, and the ESQL files, flow files, folders and archives at paths. It returns
+// the number of files checked. The error means that the input could not be read.
+func Check(scripts []loader.Script, variables map[string]string, paths ...string) (problems Problems, files int, err error) {
+	w, err := load(paths...)
 	if err != nil {
 		return nil, 0, err
 	}
 	problems, files = w.check()
-	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !IsScript(path) })
 	found, err := checkScripts(scripts, variables)
 	if err != nil {
 		return nil, 0, err

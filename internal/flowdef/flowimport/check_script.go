@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	loader "github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 // scriptChecker collects the flows and ESQL that an MQSC script defines. Other commands are checked for syntax only.
@@ -36,10 +37,10 @@ type scriptFlow struct {
 }
 
 // checkScripts checks scripts as if they ran one after another.
-func checkScripts(paths []string, variables map[string]string) (Problems, error) {
+func checkScripts(scripts []loader.Script, variables map[string]string) (Problems, error) {
 	s := &scriptChecker{newWorkspace(), variables, map[string]*scriptFlow{}, map[string]*file{}, nil}
-	for _, path := range paths {
-		if err := s.readScript(path); err != nil {
+	for _, script := range scripts {
+		if err := s.readScript(script.Name, script.Text); err != nil {
 			return nil, err
 		}
 		s.checkDefinitions()
@@ -47,11 +48,7 @@ func checkScripts(paths []string, variables map[string]string) (Problems, error)
 	return s.problems, nil
 }
 
-func (s *scriptChecker) readScript(path string) error {
-	data, err := s.readFile(path, maxFileSize)
-	if err != nil {
-		return err
-	}
+func (s *scriptChecker) readScript(path string, data []byte) error {
 	reader := mqsc.NewReader(mqsc.Substitute(bytes.NewReader(data), s.variables), nil)
 	for {
 		line, err := reader.Next()

@@ -116,7 +116,7 @@ func importScript(t *testing.T, path string) string {
 	must(t, err)
 	dir := t.TempDir()
 	must(t, r.Write(dir))
-	problems, _, err := Check(filepath.Join(dir, ScriptName))
+	problems, _, err := checkFiles(nil, filepath.Join(dir, ScriptName))
 	if err != nil || problems.Errors()+r.Problems.Errors() > 0 {
 		t.Fatal(err, problems, r.Problems)
 	}
@@ -213,10 +213,10 @@ func TestFaultyFlowIsLeftOut(t *testing.T) {
 
 func TestScriptsShareTheirESQL(t *testing.T) {
 	const booking, suppliers = "../../../examples/aggregation/booking.mqsc", "../../../examples/aggregation/suppliers.mqsc"
-	if problems, _, err := Check(booking, suppliers); err != nil || problems.Errors() > 0 {
+	if problems, _, err := checkFiles(nil, booking, suppliers); err != nil || problems.Errors() > 0 {
 		t.Error(problems, err)
 	}
-	problems, _, err := Check(suppliers)
+	problems, _, err := checkFiles(nil, suppliers)
 	must(t, err)
 	wantAll(t, problems, "Booking_Supplier")
 }
@@ -237,7 +237,7 @@ func TestMistakenFormatIsOnlyAWarning(t *testing.T) {
 	wantAll(t, r.Problems, "has an unclosed quote")
 	wantAll(t, r.Script(), "START FLOW('F')")
 	for _, path := range []string{".", "m.esql"} {
-		problems, _, err := Check(path)
+		problems, _, err := checkFiles(nil, path)
 		must(t, err)
 		wantAll(t, problems, "has an unclosed quote")
 		if problems.Errors() > 0 {
@@ -324,7 +324,7 @@ func FuzzArchive(f *testing.F) {
 
 func TestAFlowThatALaterScriptAltersIsNotGuessedAt(t *testing.T) {
 	const examples = "../../../examples/aggregation/"
-	problems, _, err := Check(examples+"booking.mqsc", examples+"control.mqsc")
+	problems, _, err := checkFiles(nil, examples+"booking.mqsc", examples+"control.mqsc")
 	if err != nil || problems.Errors() > 0 {
 		t.Error(err, problems)
 	}

@@ -156,7 +156,7 @@ func TestUserVariablesBecomeThoseOfTheScript(t *testing.T) {
 	wantAll(t, r.Script(), "DEFINE QLOCAL('+my_stage+.IN')", "WAITINT(+wait+)")
 	must(t, r.Write("out"))
 	values := tree{"V1ST": "0A", "MY_STAGE": "TEST", "MY_STAGE_2": "GET", "QMNAME_2": "OUT", "WAIT": "5"}
-	if problems, _, err := CheckWith(values, "out/"+ScriptName); err != nil || len(problems) > 0 {
+	if problems, _, err := checkFiles(values, "out/"+ScriptName); err != nil || len(problems) > 0 {
 		t.Error(problems, err)
 	}
 	r = importArchive(t, tree{"F.msgflow": flowXML(node("MQInput", "in", `queueName="Q" transactionMode="[iib.user-mode]"`))})

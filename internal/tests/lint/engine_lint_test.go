@@ -54,6 +54,7 @@ func TestFilesComeFromVFS(t *testing.T) {
 	rule{"os", names, "use vfs", map[string]string{
 		"internal/base/vfs": "it implements the file system",
 		"cmd internal/daemon internal/base/paths internal/ha/standby internal/store/backup internal/base/systemd": "they lay out, lock and copy the host's directories",
+		"internal/mqsc/load":                "it lists the folders of scripts that an operator provides",
 		"internal/daemon/spans/settings.go": "it checks the certificates that the SDK will read",
 		"internal/base/textfile internal/auth/tlsconfig internal/auth/token internal/flowdef/flowimport":        "they read files that an operator provides",
 		"internal/client internal/client/libmqm":                                                                "an application's configuration and keys",

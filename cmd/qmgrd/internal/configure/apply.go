@@ -28,7 +28,7 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "apply QM FILE...", Short: "make a queue manager match its MQSC scripts",
 		Example: cli.Examples("qmgrd apply QM1 qm1.mqsc --dry-run", "qmgrd apply '@store*' store.mqsc --prune"),
 		Long: "Compare a running queue manager with its scripts, check the commands that make it match them, and run these.\n" +
-			"It discards no message. A FILE of - is standard input.\n" +
+			"It discards no message. A FILE may be a folder of *.mqsc files, or - for standard input.\n" +
 			"It restarts what runs with other values than the files define, if that interrupts no application, and lists the rest.\n" +
 			"Exit codes: 0 applied or nothing to change, 2 --dry-run has found changes, 10 a command fails, 20 it could not run.",
 		Args: cobra.MinimumNArgs(2),
@@ -49,7 +49,7 @@ func ApplyCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&f.prune, "prune", false, "also delete or reset what the files do not mention")
 	f.restart.AddTo(c)
 	c.Flags().BoolVar(&f.json, "json", false, "print the report as JSON")
-	variableFlags(c, &f.files.vars)
+	cli.VariableFlags(c, &f.files.vars)
 	return c
 }
 

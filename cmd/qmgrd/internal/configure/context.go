@@ -47,7 +47,7 @@ func contextAddCommand(e *cli.Env) *cobra.Command {
 	f.StringVar(&added.PasswordFile, "password-file", "", "`file` whose first line is the password (default: ask at the terminal)")
 	f.StringVar(&added.Fingerprint, "fingerprint", "", "trust only the certificate with this SHA-256 `fingerprint`, which the server logs")
 	cli.TLSFlags(c, &added.TLS, "--url")
-	variableFlags(c, &vars)
+	cli.VariableFlags(c, &vars)
 	f.Bool("tls", true, "a context always uses TLS")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if on, _ := f.GetBool("tls"); !on {

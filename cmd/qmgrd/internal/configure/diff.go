@@ -24,7 +24,7 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{Use: "diff QM FILE...", Short: "show what MQSC scripts would change, without running them",
 		Example: cli.Examples("qmgrd diff QM1 change.mqsc", "qmgrd diff QM1 qm1.mqsc --drift", "qmgrd diff --new qm1.mqsc"),
 		Long: "Show the objects and records that MQSC scripts would create, change or delete, and the commands that would fail.\n" +
-			"The queue manager must be running, and is not changed. A FILE of - is standard input.\n" +
+			"The queue manager must be running, and is not changed. A FILE may be a folder of *.mqsc files, or - for standard input.\n" +
 			"Exit codes: 0 no differences, 2 differences, 10 a command would fail, 20 the comparison could not run.",
 		RunE: func(c *cobra.Command, args []string) error {
 			if onNew {
@@ -55,7 +55,7 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 	c.Flags().BoolVar(&drift, "drift", false, "compare with a new queue manager that has run the files; this also finds what they do not mention")
 	c.Flags().BoolVar(&onNew, "new", false, "check the files against a new queue manager, without QM; exit with 0 unless a command would fail")
 	c.MarkFlagsMutuallyExclusive("new", "drift")
-	variableFlags(c, &files.vars)
+	cli.VariableFlags(c, &files.vars)
 	return c
 }
 

@@ -26,15 +26,11 @@ func flowCheckCommand(e *cli.Env) *cobra.Command {
 		Use:     "check PATH...",
 		Short:   "check ESQL and flow files without a queue manager",
 		Example: cli.Examples("qmgrd flow check booking.esql"),
-		Long: "Checks .esql, .msgflow, .subflow and .mqsc files, project folders, and .zip and .bar archives.\n" +
+		Long: "Checks .esql, .msgflow, .subflow and .mqsc files, folders, and .zip and .bar archives.\n" +
 			"Prints each problem as file:line:column. Exit codes: 0 no errors, 10 errors, 20 the input could not be read.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, paths []string) error {
-			scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !flowimport.IsScript(path) })
-			if err := files.read(e, scripts); err != nil {
-				return err
-			}
-			problems, count, err := flowimport.CheckWith(files.vars.With(nil), paths...)
+			problems, count, err := checkFlows(e, &files, paths)
 			if err != nil {
 				return err
 			}
@@ -44,8 +40,25 @@ func flowCheckCommand(e *cli.Env) *cobra.Command {
 			return err
 		},
 	}
-	variableFlags(c, &files.vars)
+	cli.VariableFlags(c, &files.vars)
 	return c
+}
+
+// checkFlows returns the problems of the files, and how many it has checked.
+func checkFlows(e *cli.Env, files *templates, paths []string) (problems flowimport.Problems, count int, err error) {
+	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return !flowimport.IsScript(path) && !flowimport.IsScriptFolder(path)
+	})
+	if err := files.read(e, scripts); err != nil {
+		return nil, 0, err
+	}
+	values := files.vars.With(nil)
+	leftovers, err := files.leftovers(values)
+	if err != nil {
+		return nil, 0, err
+	}
+	problems, count, err = flowimport.Check(files.scripts, values, slices.DeleteFunc(slices.Clone(paths), flowimport.IsScript)...)
+	return append(leftovers, problems...), count, err
 }
 
 func flowImportCommand(e *cli.Env) *cobra.Command {

@@ -26,6 +26,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flowdef/place"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
@@ -61,8 +62,13 @@ func (r *flowRun) read(name string) (data []byte, err error) {
 }
 
 func readCaseFile(e *cli.Env, path string) ([]byte, error) {
-	data, err := readFile(e, path, casefile.MaxSize)
-	if errors.Is(err, errScriptsTooLarge) {
+	in, err := openFile(e, path)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	data, err := load.ReadAtMost(in, path, casefile.MaxSize)
+	if errors.Is(err, load.ErrTooLarge) {
 		return nil, fmt.Errorf("%s is larger than %d MiB", path, casefile.MaxSize>>20)
 	}
 	return data, err

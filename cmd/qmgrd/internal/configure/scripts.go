@@ -4,143 +4,103 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
-
-	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/contexts"
 	"github.com/qmgrd/qmgrd/cmd/internal/variables"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
-	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/flowdef/flowimport"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
-var errScriptsTooLarge = fmt.Errorf("the scripts are larger than %d MiB", diff.MaxInput>>20)
-
-// readScripts reads the files of one request.
-func readScripts(e *cli.Env, files []string, read func(e *cli.Env, name string, room int) ([]byte, error)) ([]diff.Script, error) {
-	var scripts []diff.Script
-	room := diff.MaxInput
-	for _, name := range files {
-		text, err := read(e, name, room)
-		if err != nil {
-			return nil, err
-		}
-		scripts, room = append(scripts, diff.Script{Name: name, Text: text}), room-len(text)
-	}
-	return scripts, nil
-}
-
-// readFile reads at most room bytes from a file, or from standard input for "-".
-func readFile(e *cli.Env, name string, room int) ([]byte, error) {
+// openFile opens a file, or standard input for "-".
+func openFile(e *cli.Env, name string) (io.ReadCloser, error) {
 	if name == "-" {
-		return readAtMost(e.Stdin, name, room)
+		return io.NopCloser(e.Stdin), nil
 	}
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return readAtMost(f, name, room)
+	return os.Open(name)
 }
 
-func readAtMost(in io.Reader, name string, room int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(in, int64(room)+1))
-	if len(text) > room {
-		err = errScriptsTooLarge
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return text, nil
-}
-
-// withSources returns a script of at most room bytes, with the files that it names in SRCFILE.
-func withSources(e *cli.Env, in io.Reader, name string, room int) ([]byte, error) {
-	report := func(err error) { fmt.Fprintf(e.Stderr, "%s: %s\n", name, textfile.Escape(err.Error())) }
-	text, err := readAtMost(mqsc.AttachSources(in, paths.OpenBeside(name), report), name, room)
-	if err == nil && len(bytes.TrimSpace(text)) == 0 { // such as a failed export, which must not pass a check for drift
-		return nil, fmt.Errorf("%s: the script is empty", name)
-	}
-	return text, err
-}
-
-// templates are the files of diff and apply, before their variables are replaced.
+// templates are the scripts of a command, before their variables are replaced.
 type templates struct {
-	vars  variables.Flags
-	names []string
-	texts map[string][]byte
-	held  map[string][]byte // scripts that are no files, such as the sections of a flow's case
+	vars    variables.Flags
+	scripts []load.Script
+	held    map[string][]byte // scripts that are no files, such as the sections of a flow's case
 
 	projects map[string]*flowimport.Result // the toolkit projects among the files of a deployment
 }
 
-func variableFlags(c *cobra.Command, f *variables.Flags) {
-	c.Flags().StringArrayVar(&f.Assignments, "var", nil, "replace +NAME+ in the scripts: `NAME=VALUE`; may be repeated")
-	c.Flags().StringArrayVar(&f.Files, "var-file", nil, "`file` with a NAME=VALUE on each line; may be repeated")
-}
-
-func (t *templates) read(e *cli.Env, names []string) error {
+// read reads the variables, and the scripts in the files and folders.
+func (t *templates) read(e *cli.Env, places []string) error {
 	if err := t.vars.Load(); err != nil {
 		return err
 	}
-	files, err := readScripts(e, names, func(e *cli.Env, name string, room int) ([]byte, error) {
-		if text, held := t.held[name]; held {
-			return text, nil
-		}
-		if project := t.projects[name]; project != nil {
-			return []byte(project.Script()), nil
-		}
-		return readFile(e, name, room)
-	})
-	t.names, t.texts = names, map[string][]byte{}
-	for _, file := range files {
-		t.texts[file.Name] = file.Text
-	}
-	if err != nil {
+	var pending []string // they are read together, so that the limit covers all
+	flush := func() error {
+		scripts, err := load.Read(pending, func(name string) (io.ReadCloser, error) { return openFile(e, name) })
+		t.scripts, pending = append(t.scripts, scripts...), nil
 		return err
 	}
-	return t.checkAllUsed()
+	for _, place := range places {
+		text, held := t.held[place]
+		if project := t.projects[place]; project != nil {
+			text, held = []byte(project.Script()), true
+		}
+		if !held {
+			pending = append(pending, place)
+			continue
+		}
+		if err := flush(); err != nil {
+			return err
+		}
+		t.scripts = append(t.scripts, load.Script{Name: place, Text: text})
+	}
+	if err := flush(); err != nil {
+		return err
+	}
+	return load.CheckUsed(t.scripts, t.vars.AssignedNames())
 }
 
-// checkAllUsed refuses a --var that no file uses, because one of the two has a mistyped name.
-func (t *templates) checkAllUsed() error {
-	unused := slices.Sorted(maps.Keys(t.vars.Assigned))
-	for _, file := range t.names {
-		if len(unused) == 0 {
-			break
-		}
-		used, err := mqsc.Variables(bytes.NewReader(t.texts[file]))
-		if err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
-		unused = slices.DeleteFunc(unused, func(name string) bool { return used[name] })
+// valuesFor returns the variables for a queue manager or a context.
+func (t *templates) valuesFor(qm string) (variables.Values, error) {
+	if !contexts.Selects(qm) {
+		return t.vars.With(nil), nil
 	}
-	if len(unused) > 0 {
-		return fmt.Errorf("--var %s: no file uses +%[1]s+; correct the name, or leave it out", unused[0])
+	c, err := contexts.Load(qm)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return t.vars.With(c.Vars), nil
 }
 
 // scriptsFor returns the scripts for a queue manager or a context.
-func (t *templates) scriptsFor(e *cli.Env, qm string) ([]diff.Script, error) {
-	var own variables.Values
-	if contexts.Selects(qm) {
-		c, err := contexts.Load(qm)
+func (t *templates) scriptsFor(e *cli.Env, qm string) (scripts []diff.Script, err error) {
+	values, err := t.valuesFor(qm)
+	if err != nil {
+		return nil, err
+	}
+	room := load.MaxSize
+	for _, script := range t.scripts {
+		text, err := t.expand(e, script, values, room)
 		if err != nil {
 			return nil, err
 		}
-		own = c.Vars
+		scripts, room = append(scripts, diff.Script{Name: script.Name, Text: text}), room-len(text)
 	}
-	return readScripts(e, t.names, func(e *cli.Env, name string, room int) ([]byte, error) {
-		if project := t.projects[name]; project != nil {
-			return project.ScriptWithSources(t.vars.With(own))
-		}
-		return withSources(e, mqsc.Substitute(bytes.NewReader(t.texts[name]), t.vars.With(own)), name, room)
-	})
+	return scripts, nil
+}
+
+// expand returns a script of at most room bytes, with its variables replaced and its sources attached.
+func (t *templates) expand(e *cli.Env, script load.Script, values variables.Values, room int) ([]byte, error) {
+	if project := t.projects[script.Name]; project != nil {
+		return project.ScriptWithSources(values)
+	}
+	report := func(err error) { fmt.Fprintf(e.Stderr, "%s: %s\n", script.Name, textfile.Escape(err.Error())) }
+	text, err := load.ReadAtMost(load.Expand(script.Name, bytes.NewReader(script.Text), values, report), script.Name, room)
+	if err == nil && len(bytes.TrimSpace(text)) == 0 { // such as a failed export, which must not pass a check for drift
+		return nil, fmt.Errorf("%s: the script is empty", script.Name)
+	}
+	return text, err
 }

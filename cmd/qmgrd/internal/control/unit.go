@@ -52,6 +52,14 @@ func missingOptions(args []string, f startFlags) (missing []string) {
 	for _, script := range o.Scripts {
 		given["--mqsc "+script] = true
 	}
+	for _, file := range f.vars.Files {
+		given["--var-file "+file] = true
+	}
+	for _, assignment := range f.vars.Assignments {
+		if name, _, _ := strings.Cut(assignment, "="); !strings.Contains(command, " --var "+strings.ReplaceAll(assignment, "=", " ")+" ") {
+			missing = append(missing, "--var "+name+"=...") // the value may be a password
+		}
+	}
 	for option, on := range given {
 		if on && !strings.Contains(command, " "+option+" ") {
 			missing = append(missing, option)

@@ -28,8 +28,9 @@ type Port struct{ Setting, Address string }
 
 // Needs are what a start would fail without, or serve badly without.
 type Needs struct {
-	Scripts []string // files
-	Lenient bool     // a syntax error in them does not end the start
+	Scripts []string          // files
+	Values  map[string]string // of their variables
+	Lenient bool              // a syntax error in them does not end the start
 	// Automatic are those of Scripts in which a wrong encoding counts as a failed command, not as a syntax error.
 	Automatic []string
 	Ports     []Port

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/load"
 )
 
 // script is a start-up script that has been read.
@@ -49,7 +49,7 @@ func (c *Checker) checkScript(ctx context.Context, name string, needs Needs, set
 	}
 	if version := (fileVersion{info.Size(), info.ModTime(), info.Mode()}); c.scripts[name].version != version {
 		s := script{version, needs.Lenient, slices.Contains(needs.Automatic, name), settings{}}
-		if err := s.read(ctx, name, c.InGroup); err != nil {
+		if err := s.read(ctx, name, needs.Values, c.InGroup); err != nil {
 			return err
 		}
 		if c.scripts == nil {
@@ -61,13 +61,13 @@ func (c *Checker) checkScript(ctx context.Context, name string, needs Needs, set
 	return nil
 }
 
-func (s script) read(ctx context.Context, name string, inGroup func() bool) error {
+func (s script) read(ctx context.Context, name string, values map[string]string, inGroup func() bool) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return fmt.Errorf("start-up script: %w", err)
 	}
 	defer f.Close()
-	text := mqsc.AttachSources(f, paths.OpenBeside(name), func(error) {}) // a missing source is a syntax error too
+	text := load.Expand(name, f, values, func(error) {}) // a missing source is a syntax error too
 	if _, err := mqsc.Run(ctx, text, io.Discard, s, mqsc.RunOptions{Each: s, InGroup: inGroup}); err != nil {
 		return fmt.Errorf("start-up script %s: %w", name, err)
 	}
