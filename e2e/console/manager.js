@@ -127,7 +127,7 @@ export class Manager {
     const channel = `CHANNEL(${this.name}.${to.name})`, address = `CONNAME('${to.conname}') SHORTTMR(1) SHORTRTY(600)`;
     to.mqsc(`ALTER QMGR REPOS(${cluster})
       DEFINE ${channel} CHLTYPE(RCVR) MRRTY(600)
-      DEFINE CHANNEL(${cluster}.${to.name}) CHLTYPE(CLUSRCVR) CLUSTER(${cluster}) ${address}`);
+      DEFINE CHANNEL(${cluster}.${to.name}) CHLTYPE(CLUSRCVR) CLUSTER(${cluster}) ${address} REPLACE`);
     this.mqsc(`DEFINE QLOCAL(${to.name}) USAGE(XMITQ)
       DEFINE ${channel} CHLTYPE(SDR) XMITQ(${to.name}) ${address}
       START ${channel}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/freshness"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -179,36 +180,39 @@ func TestStalledResendIsReported(t *testing.T) {
 }
 
 func TestWhatAPositionMustNotHide(t *testing.T) {
-	// In the first two, the message with the record is lost on its way.
-	inTree(t, "a refresh", func(w *simulation, a, b, _ *site) {
-		b.leaveCopy(a, "N/1")
-		a.retainForASecond("N/1", "newer")
-		a.leakAndExpire()
-		w.stopped[[2]string{"A", "B"}] = true
-		b.readOnce()
-		a.mqsc("CLEAR QLOCAL(B)")
-		clear(w.stopped)
-		b.mqsc("REFRESH QMGR TYPE(PROXYSUB)")
-		w.settle()
-		w.allRetain("N/1", "old", "B")
-		b.readOnce()
-		w.allRetain("N/1", "", "B")
-	})
-	inTree(t, "a new relation", func(w *simulation, a, b, _ *site) {
-		b.leaveCopy(a, "N/1")
-		a.retainForASecond("N/1", "newer")
-		a.leakAndExpire()
-		w.stopped[[2]string{"A", "B"}] = true
-		b.readOnce()
-		a.mqsc("CLEAR QLOCAL(B)")
-		clear(w.stopped)
-		b.mqsc("ALTER QMGR PARENT(' ')")
-		w.settle()
-		b.mqsc("ALTER QMGR PARENT(A)")
-		w.settle()
-		b.readOnce()
-		w.allRetain("N/1", "", "B")
-	})
+	for name, row := range map[string]struct {
+		shape  topology
+		repair func(w *simulation, a, b *site)
+	}{
+		"a refresh": {tree, func(_ *simulation, _, b *site) { b.mqsc(refresh) }},
+		"a new relation": {tree, func(w *simulation, _, b *site) {
+			b.mqsc("ALTER QMGR PARENT(' ')")
+			w.settle()
+			b.mqsc("ALTER QMGR PARENT(A)")
+		}},
+		"a new member of the same name": {topologies[1], func(w *simulation, a, _ *site) {
+			w.identities.Store("B", directory.Member{QMID: "another"})
+			a.directoryChanged()
+		}},
+	} {
+		t.Run("a lost record, after "+name, func(t *testing.T) {
+			simulate(t, row.shape, 0, func(w *simulation) {
+				a, b := w.sites["A"], w.sites["B"]
+				b.leaveCopy(a, "N/1")
+				a.retainForASecond("N/1", "newer")
+				a.leakAndExpire()
+				w.stopped[[2]string{"A", "B"}] = true
+				b.readOnce()
+				a.mqsc("CLEAR QLOCAL(B)")
+				clear(w.stopped)
+				row.repair(w, a, b)
+				w.settle()
+				w.allRetain("N/1", "old", "B")
+				b.readOnce()
+				w.allRetain("N/1", "", "B")
+			})
+		})
+	}
 	// B stores its position for C, but a crash loses the records that it covers. A's next record gets one of their numbers there.
 	inTree(t, "numbers that a start uses again", func(w *simulation, a, b, c *site) {
 		c.leaveCopy(a, "N/1")
