@@ -10,7 +10,8 @@ import (
 )
 
 // A body is a stamp, the run's tag, random filler that is the same throughout a run, and the stamp again. So a message with a changed
-// byte can still be identified. A stamp holds the producer, the sequence number, the time of the put, and a checksum that depends on the run.
+// byte can still be identified. A stamp holds the producer, the sequence number, the time of the put, and a checksum that
+// depends on the run.
 const (
 	sequenceOffset = 2
 	putOffset      = sequenceOffset + 6

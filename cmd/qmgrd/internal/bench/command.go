@@ -82,7 +82,8 @@ func Command(e *cli.Env) *cobra.Command {
 		}}
 	f := c.Flags()
 	f.StringVar(&o.topic, "topic", "", "publish on this topic `string`, to one subscriber")
-	f.StringVar(&receive, "receive", "", "get the messages at `QM[:QUEUE]`; QM is on this machine, or a context (default: where they are put, or the RNAME)")
+	f.StringVar(&receive, "receive", "",
+		"get the messages at `QM[:QUEUE]`; QM is on this machine, or a context (default: where they are put, or the RNAME)")
 	f.BoolVar(&o.persistent, "persistent", false, "send persistent messages")
 	f.StringVar(&size, "size", "1k", "length of a message in `bytes`; k and M are multiples of 1024")
 	f.IntVar(&o.plan.Producers, "producers", 1, "put on `N` connections")

@@ -3,8 +3,8 @@ package bench
 import (
 	"context"
 	"net"
-	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -12,7 +12,7 @@ import (
 type connection struct {
 	*mq.Conn
 
-	mu      sync.Mutex
+	mu      invariants.Mutex
 	sockets []net.Conn // the latest maxSockets that were dialed; the one in use is among them
 }
 

@@ -75,8 +75,8 @@ func (s *session) search(ctx context.Context) (f findings) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+3*answerTime)
 	defer cancel()
 	if s.topic != "" && s.to.wasDown.Load() && (s.to.control == nil || !s.persistent) {
-		f.add("Outage", "the connection to %s broke, which ended the subscription; it is durable only with --persistent, and not through a context",
-			s.to.name)
+		f.add("Outage", "the connection to %s broke, which ended the subscription; "+
+			"it is durable only with --persistent, and not through a context", s.to.name)
 	}
 	for _, m := range slices.Compact([]*manager{s.from, s.to}) {
 		f.clues = append(f.clues, m.deadLetters(ctx, hex.EncodeToString(s.correlID[:]))...)
@@ -138,7 +138,8 @@ func (s *session) searchQueue(ctx context.Context, f *findings, q firstQueue) {
 		f.waiting += int64(totals.Done)
 		f.hasGap = f.hasGap || err != nil || totals.Held+totals.Gone > 0
 		if err != nil {
-			f.add("Waiting", "%s on %s has %s, and those of this run cannot be counted: %v", q.name, m.name, cli.Counted(info.CurDepth, "message"), err)
+			f.add("Waiting", "%s on %s has %s, and those of this run cannot be counted: %v", q.name, m.name,
+				cli.Counted(info.CurDepth, "message"), err)
 		} else if totals.Done > 0 {
 			f.add("Waiting", "%s on %s has %s of this run", q.name, m.name, cli.Counted(totals.Done, "message"))
 		}

@@ -95,7 +95,7 @@ func (s *session) fitTransmissionQueues(ctx context.Context) error {
 		fmt.Fprintf(s.e.Stderr, "note: %v; up to %d messages of the run can wait there, whatever its free space\n",
 			s.from.cannotInspect(what, cause), s.plan.Backlog+s.plan.Spare)
 	}
-	if s.ownQueue {
+	if s.ownQueue || s.from == s.to && s.queue == s.receiveQueue && !s.force { // inspect refuses a route that leaves the queue manager
 		return nil
 	}
 	queues, err := s.firstQueues(ctx)
