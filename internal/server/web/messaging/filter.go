@@ -116,13 +116,14 @@ func isDestination(pattern, queue, manager string) bool {
 	return wantedQueue == queue || wantedQueue == "" && wantedManager != ""
 }
 
-// search is try for a filter that reads the data. It browses, so the other messages keep their place and their backout count.
+// search is tryMatching for a filter that reads the data. It browses, so the other messages keep their place and their backout count.
+// It leaves a segment on the queue, and returns only its descriptor.
 func (g *getter) search(wait time.Duration) ([]byte, *mqi.MD, error) {
 	ctx, until := g.r.Context(), g.s.opt.Clock.Now().Add(wait)
 	for {
-		m, err := g.browseUnseen(ctx, mqi.MQGMO_BROWSE_NEXT, 0)
+		m, found, err := g.browseUnseen(ctx, mqi.MQGMO_BROWSE_NEXT, 0)
 		if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) { // a message may have arrived before the cursor
-			m, err = g.browseUnseen(ctx, mqi.MQGMO_BROWSE_FIRST, until.Sub(g.s.opt.Clock.Now()))
+			m, found, err = g.browseUnseen(ctx, mqi.MQGMO_BROWSE_FIRST, until.Sub(g.s.opt.Clock.Now()))
 		}
 		if err == nil {
 			err = ctx.Err()
@@ -132,6 +133,9 @@ func (g *getter) search(wait time.Duration) ([]byte, *mqi.MD, error) {
 		}
 		if !g.filter.accepts(m) {
 			continue
+		}
+		if g.isPartOfWhole(found) {
+			return nil, found, nil
 		}
 		body, md, err := g.takeUnderCursor(ctx)
 		if exchange.IsReason(err, mqi.MQRC_SYNCPOINT_LIMIT_REACHED) { // the message is marked, so a new search would pass it
@@ -146,7 +150,7 @@ func (g *getter) search(wait time.Duration) ([]byte, *mqi.MD, error) {
 }
 
 // browseUnseen reads the beginning of a message that this request has not examined yet.
-func (g *getter) browseUnseen(ctx context.Context, from int32, wait time.Duration) (console.Message, error) {
+func (g *getter) browseUnseen(ctx context.Context, from int32, wait time.Duration) (console.Message, *mqi.MD, error) {
 	defer g.x.room.Release()
 	md, gmo := g.md, g.gmo
 	gmo.Options = from | mqi.MQGMO_UNMARKED_BROWSE_MSG | mqi.MQGMO_MARK_BROWSE_HANDLE | mqi.MQGMO_ACCEPT_TRUNCATED_MSG |
@@ -156,9 +160,9 @@ func (g *getter) browseUnseen(ctx context.Context, from int32, wait time.Duratio
 	}
 	data, length, err := g.x.c.Get(ctx, g.x.h, &md, &gmo, g.filter.size())
 	if getFailed(err) {
-		return console.Message{}, err
+		return console.Message{}, nil, err
 	}
-	return console.Decode(md, gmo.MsgToken, data, length), nil
+	return console.Decode(md, gmo.MsgToken, data, length), &md, nil
 }
 
 func (g *getter) takeUnderCursor(ctx context.Context) ([]byte, *mqi.MD, error) {

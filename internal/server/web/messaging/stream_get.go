@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
@@ -35,6 +36,9 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	g.filter.narrow(&g.md, &g.gmo)
+	if g.filter.Filter != (api.Filter{}) || g.gmo.MatchOptions != mqi.MQMO_NONE {
+		g.segments = &segmentWalk{shown: map[qmgr.LogicalMessage]bool{}}
+	}
 	if g.browse {
 		open = mqi.MQOO_BROWSE
 	} else if g.filter.ReadsData() {
@@ -54,7 +58,8 @@ func (s *Service) postGet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer g.listen(w, ack)()
-	for int64(g.n) < count {
+	for int64(g.n) < count || g.inMessage() {
+		g.reachedCount = int64(g.n) >= count
 		more, err := g.one()
 		if err != nil {
 			return g.out.End(g.n, g.failed(err))
@@ -128,6 +133,9 @@ type getter struct {
 	open   int // in the open unit of work, or written and not flushed
 	n      int
 
+	segments     *segmentWalk // nil if the stream takes segments singly
+	reachedCount bool         // only the rest of a segmented message may follow
+
 	acks  *acks       // nil: what was flushed counts as read
 	taken int         // acknowledged and committed
 	marks []qmgr.Mark // ends of the messages behind those, from the stream's beginning
@@ -171,6 +179,9 @@ func (g *getter) one() (bool, error) {
 	}
 	if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 		return false, nil
+	}
+	if errors.Is(err, errSplit) {
+		return false, err
 	}
 	if err != nil {
 		return false, g.stopped(err)
@@ -253,7 +264,8 @@ func (g *getter) stopped(err error) error {
 	}
 }
 
-func (g *getter) try(wait time.Duration) ([]byte, *mqi.MD, error) {
+// tryMatching takes the next message that the filter accepts.
+func (g *getter) tryMatching(wait time.Duration) ([]byte, *mqi.MD, error) {
 	if g.filter.ReadsData() {
 		return g.search(wait)
 	}
