@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // MaxErrorLog is the size at which AMQERR01.LOG becomes AMQERR02.LOG when qm.ini names no other.
@@ -101,12 +103,13 @@ func inserts(fields map[string]any) string {
 	return strings.Join(keys, " ")
 }
 
-// clean keeps an entry in shape: text that came from outside cannot begin a line of its own or move the cursor.
+// clean keeps an entry in shape: text that came from outside cannot begin a line of its own, move the cursor or change
+// the direction of the text.
 func clean(s string) string {
-	return strings.Map(func(r rune) rune {
+	return textfile.Escape(strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return ' '
 		}
 		return r
-	}, s)
+	}, s))
 }
