@@ -25,7 +25,7 @@ var programs = []*cli.Program{
 	control.Crtmqm, control.Strmqm, control.Endmqm, control.Dspmq, control.Dltmqm, control.Dspmqver, control.Runmqserver,
 	control.Amqsstop, control.Chkmqready, control.Chkmqhealthy, control.Chkmqstarted, control.Strmqcsv, control.Dspmqcsv,
 	control.Endmqcsv, control.Dspmqinf, control.Addmqinf, control.Rmvmqinf, control.Dspmqinst, control.Setmqinst, control.Crtmqdir,
-	control.Amqicdir, control.Runmqdevserver,
+	control.Amqicdir, control.Setmqm, control.Runmqdevserver,
 	configure.Dmpmqcfg, configure.Setmqaut, configure.Dspmqaut, configure.Runmqchl, configure.Runmqlsr, configure.Endmqlsr,
 	configure.Dmpmqaut, configure.Amqoamd, keys.Runmqakm, keys.Runmqckm,
 	messaging.Dmpmqmsg, messaging.Amqsput, messaging.Amqsget, messaging.Amqsbcg, messaging.Amqsputc, messaging.Amqsgetc,

@@ -54,6 +54,8 @@ var notices = map[string]Notice{
 	"AMQ8352": {"The standby instance is becoming the active one.", "Start a new standby with strmqm -x. If no switchover was requested, find out why the other instance ended."},
 	"AMQ7279": {"The active instance has lost its lock on the shared directory, or cannot confirm it. Another instance may take over.",
 		"Check the connection to the file server, then start a standby here with strmqm -x."},
+	"AMQ8919": {"The pattern that was given to dspmq matches the name of no queue manager.",
+		"Run dspmq without -m to list the queue managers."},
 	"AMQ8940": {"A command in an automatic configuration script failed. The remaining commands still run.",
 		"Correct the command at the file and line shown."},
 	"AMQ5540": {"An application supplied incorrect credentials, omitted required ones, or supplied ones that could not be checked.",

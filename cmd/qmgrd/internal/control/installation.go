@@ -103,6 +103,48 @@ func setmqinst(e *cli.Env, p *cli.Parsed) error {
 	return nil
 }
 
+// Setmqm is the MQ program setmqm.
+var Setmqm = &cli.Program{
+	Name:  "setmqm",
+	Usage: "setmqm -m QM -n NAME",
+	Flags: []cli.Flag{{Name: "-m", HasValue: true}, {Name: "-n", HasValue: true}},
+	Run:   setmqm,
+	Help: `Confirm the installation of a queue manager.
+
+There is only one, so nothing changes.
+
+Options:
+  -m QM    the queue manager
+  -n NAME  the installation, which is Installation1
+
+Exit codes:
+  36  the arguments are invalid
+  44  there is no such installation
+  72  the queue manager does not exist
+
+Examples:
+  setmqm -m QM1 -n Installation1`,
+}
+
+func setmqm(e *cli.Env, p *cli.Parsed) error {
+	qm := p.Flags["-m"]
+	if qm == "" || !p.Has("-n") {
+		return cli.UsageError(errors.New("specify -m QM and -n NAME"))
+	}
+	if _, err := installation(e, p); err != nil {
+		return err
+	}
+	dir, err := paths.DataDir("")
+	if err == nil {
+		_, err = statuses(e, dir, []string{qm})
+	}
+	if err != nil {
+		return cli.Coded(err, dspCodes)
+	}
+	fmt.Fprintf(e.Stdout, "queue manager %s always belongs to %s; nothing was changed\n", qm, paths.InstallationName)
+	return nil
+}
+
 // Crtmqdir is the MQ program crtmqdir.
 var Crtmqdir = &cli.Program{
 	Name:  "crtmqdir",

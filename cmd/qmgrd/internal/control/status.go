@@ -154,7 +154,7 @@ var Dspmq = &cli.Program{
 	Help: `List the queue managers and their status.
 
 Options:
-  -m QM     only this queue manager; the name may end in *
+  -m QM     only this queue manager; the name may have * and ?
   -a        only those that are running
   -o FIELD  show status (the default), default, standby, installation, nativeha or
             all; may be repeated
@@ -193,9 +193,14 @@ func dspmq(e *cli.Env, p *cli.Parsed) error {
 	if err != nil {
 		return cli.Coded(err, nil)
 	}
-	list, err := dspmqList(e, dir, cmp.Or(append(p.Args, p.Flags["-m"])...))
+	name := cmp.Or(append(p.Args, p.Flags["-m"])...)
+	list, err := dspmqList(e, dir, name)
 	if errors.Is(err, qmdir.ErrNoSuch) { // scripts look for this identifier at the start of the output
-		fmt.Fprintln(e.Stderr, "AMQ7048E: No queue manager has this name.")
+		line := "AMQ7048E: No queue manager has this name."
+		if strings.ContainsAny(name, "*?") {
+			line = "AMQ8919E: No queue manager's name matches this pattern."
+		}
+		fmt.Fprintln(e.Stderr, line)
 	}
 	if err != nil {
 		return cli.Coded(err, dspCodes)
