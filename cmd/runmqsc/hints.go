@@ -5,12 +5,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 	"github.com/qmgrd/qmgrd/internal/base/textwrap"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
@@ -40,26 +38,6 @@ func (s *session) hintName(command string) {
 	}
 	if other != "" {
 		fmt.Fprint(s.err, textwrap.Each("Did you mean "+spell(other, needsQuotes(strings.TrimSuffix(other, "*")))+"? "+why, s.width()))
-	}
-}
-
-// hintListener names the port of qmgrd start --listen. Call it after a DISPLAY LSSTATUS at a terminal has found nothing.
-func (s *session) hintListener(ctx context.Context, command string) {
-	d, isLocal := s.door.(*door)
-	if !isLocal || d.target != "" || s.screen() == nil || !isDisplay(command) || !strings.Contains(strings.ToUpper(command), "LSSTATUS") {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, manualWait)
-	defer cancel()
-	var status struct {
-		Listeners []struct{ Name, Address string }
-	}
-	_ = d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/status"}, &status) // it is only a hint
-	for _, l := range status.Listeners {
-		if l.Name == "--listen" {
-			fmt.Fprint(s.err, textwrap.Each("The queue manager listens on "+cellText(l.Address)+
-				", because of qmgrd start --listen. That is not a LISTENER object; qmgrd status shows it.", s.width()))
-		}
 	}
 }
 

@@ -113,7 +113,6 @@ func (s *session) runCommands(ctx context.Context, tt lineReader, lines []string
 	}
 	if total.Failed > failed && len(ended) == 1 && !s.unanswered {
 		s.hintName(last)
-		s.hintListener(ctx, last)
 	}
 	if isDisplay(last) {
 		s.lastDisplay = last

@@ -23,6 +23,7 @@ func (x *Request) stopConnection() *attr.Reply {
 var builtins map[string]func(*Request) *attr.Reply
 
 func init() {
+	startListener := startOrRestart(objdef.ClassListener, (*hosted.Supervisor).StartListener, (*hosted.Supervisor).RestartListener)
 	builtins = map[string]func(*Request) *attr.Reply{
 		"ALTER QMGR":       (*Request).alterQmgr,
 		"CLEAR QLOCAL":     (*Request).clearQueue,
@@ -32,8 +33,8 @@ func init() {
 		"REFRESH SECURITY": (*Request).refreshSecurity,
 		"REFRESH QMGR":     (*Request).refreshQmgr,
 		"RESET QMGR":       (*Request).resetQmgr,
-		"START LISTENER":   startOrRestart(objdef.ClassListener, (*hosted.Supervisor).StartListener, (*hosted.Supervisor).RestartListener),
-		"STOP LISTENER":    hostedCommand(objdef.ClassListener, (*hosted.Supervisor).StopListener),
+		"START LISTENER":   orListenOption(startListener),
+		"STOP LISTENER":    orListenOption(hostedCommand(objdef.ClassListener, (*hosted.Supervisor).StopListener)),
 		"START SERVICE":    startOrRestart(objdef.ClassService, (*hosted.Supervisor).StartService, (*hosted.Supervisor).RestartService),
 		"STOP SERVICE":     hostedCommand(objdef.ClassService, (*hosted.Supervisor).StopService),
 		"STOP CONN":        (*Request).stopConnection,

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // Each refusal has the reason code that MQ names for it, by the command server.
@@ -59,7 +58,7 @@ func TestStatusOfTheCommandLineListener(t *testing.T) {
 	supervisor := r.m.Supervisor()
 	supervisor.CommandLine.Store(new(supervisor.Listening("127.0.0.1:14149")))
 	text := describe(r.one(0, command(mqi.MQCMD_INQUIRE_LISTENER_STATUS, str(mqi.MQCACH_LISTENER_NAME, "*"))))
-	for _, want := range []string{hosted.CommandLineListener, "127.0.0.1", "14149"} {
+	for _, want := range []string{"SYSTEM.LISTENER.COMMAND.LINE", "127.0.0.1", "14149"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %s in %s", want, text)
 		}
