@@ -53,7 +53,8 @@ func (g *getter) try(wait time.Duration) ([]byte, *mqi.MD, error) {
 			return body, md, err
 		}
 		if err := g.beginMessage(md); err != nil {
-			return nil, nil, errors.Join(errSplit, err)
+			refusal := exchange.Refuse("MQWB9104E", "a segment matches, but stays on the queue: %v: %v", errSplit, err)
+			return nil, nil, errors.Join(refusal, errSplit)
 		}
 		if !g.browse && !g.filter.ReadsData() { // this segment has left the queue, so it comes first
 			return body, md, nil
