@@ -26,3 +26,16 @@ func TestFormerTopicHostSkipsOnlyMembersWithoutPublishSubscribe(t *testing.T) {
 		b.expect("LQ", "on its way")
 	})
 }
+
+func TestFormerHostSendsItsRetainedValuesToTheRemainingHost(t *testing.T) {
+	simulate(t, topologies[3], 0, func(w *simulation) {
+		a, b, d := w.sites["A"], w.sites["B"], w.sites["D"]
+		b.leaveCopy(d, "N/1") // both are hosts, so B is not sent the new value
+		w.hosts = []string{"B"}
+		for _, s := range w.sites {
+			s.directoryChanged()
+		}
+		w.settle()
+		w.equal("a subscriber behind the remaining host", a.readOnce(), "new")
+	})
+}

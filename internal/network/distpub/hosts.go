@@ -28,7 +28,12 @@ func (e *Engine) followHosts() {
 	}
 	for member := range c.members {
 		var begun []pubsub.Pattern
+		var sent []uint64
 		for _, topic := range c.table.HostedBy(member) {
+			if _, viaHost := c.table.Find(topic); !viaHost { // one host sends another only what that has subscribed to
+				continue
+			}
+			sent = append(sent, proxysub.Digest(topic))
 			if _, known := slices.BinarySearch(c.hosts[member], proxysub.Digest(topic)); !known {
 				begun = append(begun, pubsub.Branch(topic))
 			}
@@ -37,7 +42,8 @@ func (e *Engine) followHosts() {
 		if len(begun) > 0 && e.exchanges.levelOf(member) >= hierarchy.Level {
 			e.replays.Add(replay.Job{Peer: member, Patterns: begun, Repair: true})
 		}
-		e.storeHosted(member, e.clusters.hostedBy(member))
+		slices.Sort(sent)
+		e.storeHosted(member, slices.Compact(sent))
 	}
 }
 

@@ -140,25 +140,41 @@ func (w *world) checkHistoryIsFree(l leak) {
 	publisher := w.nodes[l.node]
 	others := publisher.others()
 	subscribe := func() { others[len(others)-1].glance(unwatchedTopics, quietTime) }
+	spreadRemovals := func() {
+		for range 2 { // a hub sends once more what it has only passed on
+			w.settle()
+			subscribe()
+		}
+		w.settle()
+	}
 	for _, n := range w.nodes {
 		n.observePublications(n.process.Load().manager) // the queue may have been deleted since the start
 	}
 	publisher.mustSend(burst{kind: retained, count: 1}) // a restart loses this value, which is older than the leak
 	l.run(w)
 	time.Sleep(2 * lifetime)
-	for range 2 { // a hub sends once more what it has only passed on
-		w.settle()
-		subscribe()
-	}
-	w.settle()
+	spreadRemovals()
 	w.requireCheap("a third subscription", subscribe)
+	copies := w.countLeakedCopies()
 	for _, n := range w.nodes {
 		w.requireCheap("a restart of "+n.name, func() { w.operate(step{operation: restart, node: n.index}) })
+	}
+	if w.countLeakedCopies() < copies { // the restarts have removed nonpersistent copies, of which the neighbors have yet to hear
+		spreadRemovals()
 	}
 	w.requireCheap("a subscription after the restarts", subscribe)
 	publisher.insist(l.clear("GLOBAL"))
 	w.settle()
 	w.requireCheap("a repeated clear", func() { publisher.insist(l.clear("GLOBAL")) })
+}
+
+// countLeakedCopies counts the leaked publications that are still retained, on all queue managers.
+func (w *world) countLeakedCopies() (copies int) {
+	leaked := must(pubsub.ParseFilter("t/unwatched/leak/#", pubsub.SchemeTopic))
+	for _, n := range w.nodes {
+		copies += n.process.Load().manager.Subscriptions().CountRetained(leaked)
+	}
+	return copies
 }
 
 // requireCheap runs an action on a settled network, and counts the publications on each link until the network has settled again.
