@@ -195,3 +195,9 @@ func (s *Server) events(op clientv3.Op, from int64) (resp clientv3.WatchResponse
 	}
 	return resp, max(from, s.revision+1), s.changed
 }
+
+// ClientSource gives a store that embeds it the Client method of sharing.Store.
+type ClientSource struct{ Conn *Conn }
+
+// Client returns the connection's client.
+func (s ClientSource) Client() (*clientv3.Client, error) { return s.Conn.Client(), nil }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -30,7 +29,9 @@ func StartSimulated(t testing.TB, members ...*testnet.Node) {
 	if err := sharing.SetDirect(t.Context(), etcd.Connect(0).Client(), "QSG", direct.Off); err != nil {
 		t.Fatal(err)
 	}
-	openStore := func(node.Config, *zerolog.Logger) node.Store { return memoryStore{etcd, etcd.Connect(0)} }
+	openStore := func(node.Config, *zerolog.Logger) node.Store {
+		return memoryStore{memetcd.ClientSource{Conn: etcd.Connect(0)}, etcd}
+	}
 	for i, n := range members {
 		c := node.Config{Group: "QSG", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir), Listen: fmt.Sprint("127.0.0.1:", 2380+i)}
 		if err := node.Create(t.Context(), &c, "", nil); err != nil {
@@ -48,18 +49,17 @@ func StartSimulated(t testing.TB, members ...*testnet.Node) {
 
 // memoryStore is a store without nodes, links or a quota.
 type memoryStore struct {
+	memetcd.ClientSource
 	etcd *memetcd.Server
-	conn *memetcd.Conn
 }
 
-func (s memoryStore) Client() (*clientv3.Client, error) { return s.conn.Client(), nil }
-func (memoryStore) Defragment(context.Context) error    { return nil }
-func (memoryStore) Verify()                             {}
-func (memoryStore) Settled() bool                       { return true }
-func (memoryStore) Replicas() int                       { return 0 }
-func (memoryStore) Roles() map[string]node.Role         { return nil }
-func (memoryStore) Problem() error                      { return nil }
-func (memoryStore) Close()                              {}
+func (memoryStore) Defragment(context.Context) error { return nil }
+func (memoryStore) Verify()                          {}
+func (memoryStore) Settled() bool                    { return true }
+func (memoryStore) Replicas() int                    { return 0 }
+func (memoryStore) Roles() map[string]node.Role      { return nil }
+func (memoryStore) Problem() error                   { return nil }
+func (memoryStore) Close()                           {}
 
 func (s memoryStore) Usage(context.Context) (sharing.Usage, error) {
 	return sharing.Usage{Revision: s.etcd.Revision()}, nil

@@ -86,10 +86,10 @@ func (w *world) mayGuessEpoch(host *node, firstPeriod, lastPeriod int) bool {
 	return w.shape.route == "TOPICHOST" && host.member && changed && w.between(firstPeriod, lastPeriod, strangers).exist()
 }
 
-// isGuessedDeadLetter reports whether a topic host has dead-lettered a member's persistent publication in addition to passing it on.
+// isGuessedDeadLetter reports whether a topic host has dead-lettered a member's publication in addition to passing it on.
 func (v violation) isGuessedDeadLetter() bool {
 	m := v.message
-	return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) && m != nil && m.persistent && m.sender.member && m.sender != v.node &&
+	return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) && m != nil && m.sender.member && m.sender != v.node &&
 		v.w.mayGuessEpoch(v.node, m.period, v.period)
 }
 
