@@ -60,7 +60,7 @@ var excuses = []excuse{
 		}},
 	{"join-after-move", "Publications whose publisher has not heard of an earlier change of parent are dead-lettered at a subtree that joins",
 		func(v violation) bool {
-			visible := v.isLostPublication() && (v.message.deadLettered || !v.message.persistent)
+			visible := v.isLostPublication() && v.message.deadLettered
 			return visible && v.withheldAfterAJoin() || v.isWithheldDeadLetter()
 		}},
 	{"child-left", "Publications do not pass between a hierarchy and a child that has left it", func(v violation) bool {

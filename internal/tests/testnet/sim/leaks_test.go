@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
@@ -154,18 +155,18 @@ func (w *world) checkHistoryIsFree(l leak) {
 	l.run(w)
 	time.Sleep(2 * lifetime)
 	spreadRemovals()
-	w.requireCheap("a third subscription", subscribe)
+	w.requireCheap("a third subscription", nil, subscribe)
 	copies := w.countLeakedCopies()
 	for _, n := range w.nodes {
-		w.requireCheap("a restart of "+n.name, func() { w.operate(step{operation: restart, node: n.index}) })
+		w.requireCheap("a restart of "+n.name, n, func() { w.operate(step{operation: restart, node: n.index}) })
 	}
 	if w.countLeakedCopies() < copies { // the restarts have removed nonpersistent copies, of which the neighbors have yet to hear
 		spreadRemovals()
 	}
-	w.requireCheap("a subscription after the restarts", subscribe)
+	w.requireCheap("a subscription after the restarts", nil, subscribe)
 	publisher.insist(l.clear("GLOBAL"))
 	w.settle()
-	w.requireCheap("a repeated clear", func() { publisher.insist(l.clear("GLOBAL")) })
+	w.requireCheap("a repeated clear", nil, func() { publisher.insist(l.clear("GLOBAL")) })
 }
 
 // countLeakedCopies counts the leaked publications that are still retained, on all queue managers.
@@ -178,11 +179,15 @@ func (w *world) countLeakedCopies() (copies int) {
 }
 
 // requireCheap runs an action on a settled network, and counts the publications on each link until the network has settled again.
-func (w *world) requireCheap(what string, action func()) {
-	live, all := map[string]bool{}, must(pubsub.ParseFilter("t/#", pubsub.SchemeTopic))
+// If the action restarts a queue manager, its nonpersistent values are new removals, each of which may cost one more message.
+func (w *world) requireCheap(what string, restarted *node, action func()) {
+	live, removals, all := map[string]bool{}, 0, must(pubsub.ParseFilter("t/#", pubsub.SchemeTopic))
 	for _, n := range w.nodes {
 		for at := range n.process.Load().manager.Topics().AllRetained(all) {
 			live[at.Topic] = true
+			if n == restarted && !retain.Persistent(at.Ref) {
+				removals++
+			}
 		}
 	}
 	carried := map[string]int{}
@@ -191,7 +196,7 @@ func (w *world) requireCheap(what string, action func()) {
 	w.settle()
 	w.locked(func() { w.carried = nil })
 	for _, link := range slices.Sorted(maps.Keys(carried)) {
-		if carried[link] > len(live)+spareMessages {
+		if carried[link] > len(live)+removals+spareMessages {
 			w.violate(costly, nil, nil, "%s sent %d publications from %s, and %d topics have a value", what, carried[link], link, len(live))
 		}
 	}

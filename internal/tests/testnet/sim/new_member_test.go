@@ -104,12 +104,12 @@ func (v violation) movesToNewMember() disturbances {
 	})
 }
 
-// lostVisiblyInMove requires the topic host's warning, and the dead letter of a persistent publication.
+// lostVisiblyInMove requires the topic host's warning and its dead letter.
 func (v violation) lostVisiblyInMove() bool {
 	warned := slices.ContainsFunc(v.w.warnings, func(w warning) bool {
 		return w.period == v.message.period && w.node.topicHost && strings.Contains(w.text, guessedEpoch)
 	})
-	return v.movesToNewMember().exist() && warned && (v.message.deadLettered || !v.message.persistent)
+	return v.movesToNewMember().exist() && warned && v.message.deadLettered
 }
 
 // seemsLaterThanMove reports whether the publisher's clock was so far ahead of the child's that the put time follows the move.
