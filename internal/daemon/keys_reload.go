@@ -71,7 +71,8 @@ func (w *keyWatch) refreshIfChanged(ctx context.Context) {
 func (w *keyWatch) logOnce(err error) {
 	loggedAtStart := w.keyCheck.failedAtStart.Load() != nil
 	if err.Error() != w.problem && !loggedAtStart {
-		w.log.Error().Str(obs.FieldAMQ, "AMQ9657E").Err(err).Msg("the changed keys and certificates cannot be used; the previous ones remain in use")
+		w.log.Error().Str(obs.FieldAMQ, "AMQ9657E").Err(err).
+			Msg("the changed keys and certificates cannot be used; the previous ones remain in use")
 	}
 	w.problem = err.Error()
 }

@@ -126,7 +126,8 @@ func (r *retainedRig) applyNext(depth int) string {
 		if r.kills && depth == fullDepth && i == 0 { // so that it is nearly always owed something
 			s.pattern, s.below = "t/#", 30
 		}
-		script += fmt.Sprintf("DEFINE QLOCAL(Q%d) MAXDEPTH(%d) DEFPSIST(YES); DEFINE SUB(%s) TOPICSTR('%s') DEST(Q%[1]d) SELECTOR('kg < %[5]d')\n",
+		script += fmt.Sprintf("DEFINE QLOCAL(Q%d) MAXDEPTH(%d) DEFPSIST(YES)\n"+
+			"DEFINE SUB(%s) TOPICSTR('%s') DEST(Q%[1]d) SELECTOR('kg < %[5]d')\n",
 			i, depth, named("S", i, s.renamed), s.pattern, s.below)
 		subs[i], depth = s, 999999
 	}

@@ -151,7 +151,8 @@ func (s *Server) create(ctx context.Context, o Options) error {
 		temporary.Setup, temporary.Confined = "", true
 	}
 	s.options = daemon.Options{Name: s.QueueManager, DataDir: s.Data, Listen: s.Address, Scripts: o.Scripts, Lenient: o.Lenient,
-		Variables: o.Variables, Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
+		Variables: o.Variables, Manual: o.Manual, FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary,
+		Exit: func(code int) {
 			if o.Exit != nil {
 				_ = s.dir.remove() // the next server removes what is left
 				o.Exit(code)

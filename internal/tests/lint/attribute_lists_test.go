@@ -70,7 +70,8 @@ func attributeLists(t *testing.T) map[string]attributeList {
 			"acceptingBoth orders it around the pause":                                       "MAXMSGL PSCLUS",
 			"it takes only what its destination refuses, and the new queue is defined first": "DEADQ",
 			"other queue managers learn of it one by one":                                    "CLWLMRUC CLWLUSEQ DEFCLXQ PARENT REPOS REPOSNL",
-			"it concerns logins and TLS":                                                     "CERTLABL CHLAUTH CONNAUTH KEYRPWD REVDNS SSLCRLNL SSLCRYP SSLFIPS SSLKEYR SSLRKEYC SUITEB",
+
+			"it concerns logins and TLS": "CERTLABL CHLAUTH CONNAUTH KEYRPWD REVDNS SSLCRLNL SSLCRYP SSLFIPS SSLKEYR SSLRKEYC SUITEB",
 			"it causes triggers, events or measurements": "ACCTCONO ACCTINT ACCTMQI ACCTQ AUTHOREV CHLEV CMDEV CONFIGEV INHIBTEV LOCALEV " +
 				"LOGGEREV MONCHL MONQ OTELTRAC PERFMEV REMOTEEV SSLEV STATINT STATMQI STATQ STRSTPEV TRIGINT",
 			"it is a limit or a default, or starts a part of the queue manager": "CCSID MARKINT MAXHANDS MAXPROPL MAXUMSGS PSMODE PSRTYCNT " +

@@ -89,3 +89,15 @@ func TestServingIsShortenedToFitAReport(t *testing.T) {
 		t.Errorf("%d bytes: %.200s", len(text), text)
 	}
 }
+
+func TestScriptsAreCheckedWithTheVariablesOfTheStart(t *testing.T) {
+	scripts := []string{filepath.Join(t.TempDir(), "config.mqsc")}
+	if err := os.WriteFile(scripts[0], []byte("DEFINE QLOCAL(A) MAXDEPTH(+DEPTH+)\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	with := new(Checker).Check(t.Context(), Needs{Scripts: scripts, Values: map[string]string{"DEPTH": "7"}}).Problem()
+	without := new(Checker).Check(t.Context(), Needs{Scripts: scripts}).Problem()
+	if with != "" || !strings.Contains(without, "line 1") {
+		t.Errorf("with the value: %q, without it: %q", with, without)
+	}
+}
