@@ -131,10 +131,9 @@ func (subs *Subscriptions) visitRecords(part []pubsub.RetainedAt, visit func(top
 
 // ClearGlobally gives each of a filter's KnownTopics a new record without a body, which replays carry to the other queue managers.
 // It commits in parts, and a limit applies as for ClearRetained. It returns how many publications it has removed here, also after an
-// error, and how many of its topics had none.
+// error, and for how many topics without one it tells the other queue managers.
 func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, k KnownTopics, limit *DiscardLimit) (removed, gone int, err error) {
-	topics := slices.Concat(k.retained, k.gone)
-	for _, at := range topics { // so that a refusal leaves all of them
+	for _, at := range k.retained { // so that a refusal leaves all of them
 		if err := limit.checkRetained(at); err != nil {
 			return 0, 0, err
 		}
@@ -144,8 +143,11 @@ func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, k KnownTopics, limit 
 		removed, err = subs.removeBodies(f, limit)
 		return removed, 0, err
 	}
-	for i := len(k.retained); i < len(topics); i++ {
-		topics[i].Ref = 0 // there is no publication to count
+	topics := slices.Clone(k.retained)
+	for _, at := range k.gone {
+		if limit.checkRetained(at) == nil { // a record that is newer than the count may be of a topic that its user has not seen
+			topics = append(topics, pubsub.RetainedAt{Topic: at.Topic})
+		}
 	}
 	onlyListed := f.ByApplication() || limit != nil // a publication that has come since the listing stays
 	removed, err = subs.removeInParts(slices.Values(topics), limit, func(u *uow, at pubsub.RetainedAt) {
@@ -157,7 +159,7 @@ func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, k KnownTopics, limit 
 			u.retained[last].Removes = at.Ref
 		case onlyListed && isRetained:
 			u.retained = u.retained[:last]
-		case at.Ref == 0:
+		case at.Ref == 0 && !u.retained[last].Record.Local:
 			gone++
 		}
 	})

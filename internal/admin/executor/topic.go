@@ -122,10 +122,8 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	switch {
 	case err != nil:
 		return x.changeFailed(err)
-	case x.clearsGlobally() && topics.Empty() && !topics.Repeated:
-		return command.WithWarnings(x.cleared(filter, n), []attr.Message{{ID: msgNothingMatched}})
-	case x.clearsGlobally() && (gone > 0 || n == 0 && topics.Repeated):
-		return x.clearedWithoutPublications(n, gone)
+	case x.clearsGlobally():
+		return x.clearedGlobally(filter, topics, n, gone)
 	}
 	return x.cleared(filter, n)
 }

@@ -7,7 +7,9 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // cleared is the reply to a CLEAR TOPICSTR that has removed n publications. The hints depend only on the command, because its
@@ -33,15 +35,25 @@ func (x *Request) cleared(filter *pubsub.Filter, n int) *attr.Reply {
 	return &reply
 }
 
-// clearedWithoutPublications is the reply to a global clear that has matched topics on which this queue manager retains nothing.
-// It has removed n publications here, and has sent the clear for gone other topics.
-func (x *Request) clearedWithoutPublications(n, gone int) *attr.Reply {
-	reply := *x.Success(x.c.Name)
-	if gone == 0 {
-		reply.Note = "The matching topics have been cleared globally before, so nothing was sent. REFRESH QMGR TYPE(PROXYSUB) sends that again."
-		return &reply
+// clearedGlobally is the reply to a global clear that has removed n publications here, and is sent for gone topics that had none.
+func (x *Request) clearedGlobally(filter *pubsub.Filter, topics qmgr.KnownTopics, n, gone int) *attr.Reply {
+	reply := x.cleared(filter, n)
+	switch {
+	case gone > 0:
+		reply.Note += fmt.Sprintf(" The clear also goes to the other queue managers for %s without a publication here.",
+			english.Plural(gone, "topic", ""))
+	case topics.Empty() && topics.Repeated && !x.patternHasPublications():
+		reply.Note = "The matching topics have been cleared globally before, so nothing was sent."
+	case topics.Empty():
+		return command.WithWarnings(reply, []attr.Message{{ID: msgNothingMatched}})
 	}
-	reply.Note = fmt.Sprintf("Cleared %s, and any copies on other queue managers for %s without a publication here. %s",
-		english.Plural(n, "retained publication", ""), english.Plural(gone, "topic", ""), pubsub.WhenUnusedGo(x.m.QmgrDef().Int("TREELIFE")))
-	return &reply
+	return reply
+}
+
+// patternHasPublications reports whether the pattern of a CLEAR TOPICSTR matches a publication of any application.
+func (x *Request) patternHasPublications() bool {
+	selection := x.clearSelection()
+	selection.Application = ""
+	filter, err := selection.Filter()
+	return err == nil && x.m.Subscriptions().CountRetained(filter) > 0
 }

@@ -91,10 +91,12 @@ func TestRemedyForALeakInANetwork(t *testing.T) {
 	})
 	inTree(t, "it says that another shop's value on the same topic string goes", func(w *simulation, _, _, shop *site) {
 		other := w.sites["D"]
-		other.retain("N/1", "the same topic", persistently)
-		other.retain("N/own", "another topic", persistently)
+		other.retain("N/1", "earlier", persistently)
 		shop.retainMany(3, persistently)
-		shop.runRemedy(true, "If another queue manager has put an earlier value on one of these topic strings, that value goes too")
+		other.retain("N/2", "newer", persistently)
+		other.retain("N/own", "another topic", persistently)
+		shop.runRemedy(true, "Any value that another queue manager has put on one of these topic strings goes too, even a newer one")
+		w.allRetain("N/2", "", "D")
 		w.allRetain("N/1", "", "D")
 		w.allRetain("N/own", "another topic", "D")
 	})
@@ -119,7 +121,7 @@ func TestGlobalClearAfterALocalOne(t *testing.T) {
 		a.readOnce()
 		a.clearTopic("N/#", "LOCAL")
 		const command = "CLEAR TOPICSTR('N/#') CLRTYPE(RETAINED) APPLNAME('any') SCOPE(GLOBAL)"
-		if note := a.reply(command).Note; !strings.Contains(note, "Cleared 0 retained publications") || !strings.Contains(note, "for 1 topic ") {
+		if note := a.reply(command).Note; !strings.Contains(note, "No retained publication matched") || !strings.Contains(note, "for 1 topic ") {
 			w.Errorf("the reply says: %s", note)
 		}
 		w.settle()
@@ -127,6 +129,13 @@ func TestGlobalClearAfterALocalOne(t *testing.T) {
 		w.allRetain("N/other", "x", "B", "C")
 		if again := a.reply(command); len(again.Msgs) != 1 || !strings.Contains(again.Note, "have been cleared globally before") {
 			w.Errorf("a repeated clear says: %v %s", again.Msgs, again.Note)
+		}
+		a.retain("N/grown", "x", persistently)
+		if mistyped := a.reply(command); len(mistyped.Msgs) != 2 || !strings.Contains(mistyped.Note, "folded to upper case") {
+			w.Errorf("a clear for another application says: %v %s", mistyped.Msgs, mistyped.Note)
+		}
+		if note := a.reply("CLEAR TOPICSTR('N/b') CLRTYPE(RETAINED) SCOPE(GLOBAL)").Note; !strings.Contains(note, "end its string with /#") {
+			w.Errorf("the clear of a branch's own topic says: %s", note)
 		}
 	})
 }
@@ -152,5 +161,23 @@ func TestGlobalClearKeepsToWhatWasCounted(t *testing.T) {
 			w.Errorf("it has removed %d publications, and cleared %d other topics", removed, gone)
 		}
 		w.equal("the values", []string{a.retained("N/0"), a.retained("N/1"), a.retained("N/2")}, "new", "new", "")
+	})
+}
+
+func TestExpiryAfterTheCountDoesNotRefuseAGlobalClear(t *testing.T) {
+	inTree(t, "with a subscribed neighbor", func(w *simulation, a, b, _ *site) {
+		b.subscribe("S", "N/#")
+		w.settle()
+		a.retain("N/lasting", "x", persistently)
+		a.retainForASecond("N/brief", "x")
+		subs := a.m.Subscriptions()
+		limit := &qmgr.DiscardLimit{Max: 2, Counted: new(subs.Moment())}
+		w.settle()
+		filter, err := pubsub.ParseFilter("N/#", pubsub.SchemeTopic)
+		must(w, err)
+		_, _, err = subs.ClearGlobally(filter, subs.KnownTopics(filter), limit)
+		must(w, err)
+		w.settle()
+		w.allRetain("N/lasting", "", "A", "B")
 	})
 }

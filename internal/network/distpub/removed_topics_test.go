@@ -213,6 +213,17 @@ func TestWhatAPositionMustNotHide(t *testing.T) {
 			})
 		})
 	}
+	inTree(t, "a record that the transmission queue has refused", func(w *simulation, a, b, _ *site) {
+		b.leaveCopy(a, "N/1")
+		a.retainForASecond("N/1", "newer")
+		w.pass(time.Minute)
+		a.mqsc("ALTER QLOCAL(B) MAXMSGL(700)", "DEFINE TOPIC(N) TOPICSTR('N') USEDLQ(NO)") // control messages still fit
+		b.readOnce()
+		w.allRetain("N/1", "old", "B")
+		a.mqsc("ALTER QLOCAL(B) MAXMSGL(4194304)")
+		b.readOnce()
+		w.allRetain("N/1", "", "B")
+	})
 	// B stores its position for C, but a crash loses the records that it covers. A's next record gets one of their numbers there.
 	inTree(t, "numbers that a start uses again", func(w *simulation, a, b, c *site) {
 		c.leaveCopy(a, "N/1")
