@@ -472,6 +472,11 @@ func TestWhatIsSent(t *testing.T) {
 		r.request("/a", `{"type":"TEXT/HTML ;a=b:c"}`)(200, "Content-Type:[text/plain;a=b:c]")
 		r.request("/a", `{"type":"text/plain;a=b, text/html"}`)(500)
 	})
+	scenario(t, "a forwarded document declares the encoding that it gets", func(r *rig) {
+		r.web.always(200, `<?xml version="1.0" encoding="ISO-8859-1"?><a>`+"\xe9</a>", "Content-Type", "text/xml")
+		r.flow("F", "IN HTTPINPUT URLPATH('/a'); CALL HTTPREQ URL('https://a.example') DOMAIN(XMLNSC); OUT HTTPREPLY; IN > CALL > OUT")
+		r.request("/a", "x")(200, "Content-Type:[text/xml]", `encoding="UTF-8"?><a>é</a>`)
+	})
 	scenario(t, "an invalid traceparent is not passed on", func(r *rig) {
 		r.flow("F", "IN HTTPINPUT URLPATH('/a'); CALL HTTPREQ URL('https://a.example'); OUT HTTPREPLY; IN > CALL > OUT")
 		for _, parent := range []string{"00-" + strings.Repeat("0", 32) + "-b7ad6b7169203331-01", "00-" + strings.Repeat("a", 32) + "-0000000000000000-01"} {

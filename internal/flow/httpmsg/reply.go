@@ -92,8 +92,9 @@ func (r *Reply) readBody(root *esql.Node, o esql.ParseOptions) (err error) {
 	r.Body, err = WriteContent(root, r.Header, o)
 	contentType := r.Header.Get("Content-Type")
 	media, _, _ := strings.Cut(contentType, ";")
+	body, _, _ := message.Body(root, o) // WriteContent has reported an error
 	switch {
-	case root.Child("HTTPReplyHeader") == nil && len(r.Body) == 0: // the type is that of a body which the flow has removed
+	case body == nil:
 		r.Header.Del("Content-Type")
 	case contentType != "" && (activeType().MatchString(strings.ToLower(strings.TrimSpace(media))) || !strings.Contains(media, "/")):
 		r.Header.Set("Content-Type", "text/plain"+contentType[len(media):])

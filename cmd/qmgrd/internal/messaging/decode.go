@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/decode"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // printDecoded prints a message for browse --decode.
@@ -39,12 +40,23 @@ func printDecoded(w io.Writer, m *api.Message, asJSON bool) error {
 	return err
 }
 
-// decodeData explains the data of a message, which can also be the stored request of an HTTPREQ node.
+// decodeData explains the data of a message, which can also be the stored request of an HTTPREQ node, or its dead letter.
 func decodeData(m *api.Message) decode.Fields {
-	data := m.Data()
-	request, err := httpcall.DecodeRecord(m.Format, data)
+	data, coding := m.Data(), m.Coding()
+	recordFormat, record := m.Format, data
+	if m.Format == mqi.MQFMT_DEAD_LETTER_HEADER {
+		md := mqi.MD{Format: m.Format, Encoding: coding.Encoding, CodedCharSetID: coding.CCSID}
+		if inner, _, rest, err := xmitq.Exhume(&md, data); err == nil {
+			recordFormat, record = inner.Format, rest
+		}
+	}
+	request, err := httpcall.DecodeRecord(recordFormat, record)
 	if err != nil {
-		return decode.Message(m.Format, m.Coding(), data)
+		return decode.Message(m.Format, coding, data)
+	}
+	var header decode.Fields
+	if len(record) < len(data) {
+		header = decode.Message(m.Format, coding, data[:len(data)-len(record)])
 	}
 	var fields decode.Fields
 	for _, field := range request.Fields() {
@@ -54,7 +66,8 @@ func decodeData(m *api.Message) decode.Fields {
 	if utf8.Valid(request.Body) {
 		format = mqi.MQFMT_STRING
 	}
-	return append(decode.Fields{{Name: "HTTPRequest", Value: fields}}, decode.Message(format, mqi.Coding{CCSID: ccsidUTF8}, request.Body)...)
+	body := decode.Message(format, mqi.Coding{CCSID: ccsidUTF8}, request.Body)
+	return slices.Concat(header, decode.Fields{{Name: "HTTPRequest", Value: fields}}, body)
 }
 
 const noFilter = "records are not filtered; use qmgrd browse --decode --json with a JSON tool"
