@@ -156,7 +156,8 @@ func checkWebPayments(t *testing.T, s server, seen *witness, total int) {
 	})
 	s.browse("DLQ", func(m *mq.Message) { dead[m.MsgID]++ })
 	if len(responses) != total || len(failed) != total/10 || !maps.Equal(failed, dead) {
-		t.Errorf("of %d payments, %d have a response, %d have failed, and %d are dead letters", total, len(responses), len(failed), len(dead))
+		t.Errorf("of %d payments, %d have a response, %d have failed, and %d are dead letters",
+			total, len(responses), len(failed), len(dead))
 	}
 	seen.mu.Lock()
 	defer seen.mu.Unlock()

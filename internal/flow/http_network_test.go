@@ -273,7 +273,8 @@ func TestCallsVerifyTheServerAndPresentOnlyTheirLabel(t *testing.T) {
 		{serve(good, 0), "CERTLABL('none') TIMEOUT(4)", "502", "CERTLABL(none)"},
 		{serve(stranger.Issue("supplier", nil), 0), "TIMEOUT(4)", "502", "HTTPSKeyStore"},
 		{serve(ca.Issue("other", nil, func(c *x509.Certificate) { c.IPAddresses = nil }), 0), "TIMEOUT(4)", "502", "127.0.0.1"},
-		{serve(ca.Issue("old", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore.AddDate(0, 0, 1) }), 0), "TIMEOUT(4)", "502", "expired"},
+		{serve(ca.Issue("old", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore.AddDate(0, 0, 1) }), 0),
+			"TIMEOUT(4)", "502", "expired"},
 		{serve(good, tls.VersionTLS11), "TIMEOUT(4)", "502", "protocol version"},
 	} {
 		s.run(callFlow("F", "URL('"+c.server.URL+"') "+c.attributes, true))
@@ -412,7 +413,8 @@ func TestHeadersArriveAsTheyAreWritten(t *testing.T) {
 	request, err := http.ReadRequest(bufio.NewReader(io.TeeReader(conn, &raw)))
 	s.check(err)
 	_, _ = io.Copy(io.Discard, request.Body)
-	for _, line := range []string{`SOAPAction: "urn:get"`, "user-agent: shop", "Idempotency-Key: order-1", "x-API-key: q8Zr/4kTx0Lw9aBcD1eFg=="} {
+	for _, line := range []string{`SOAPAction: "urn:get"`, "user-agent: shop", "Idempotency-Key: order-1",
+		"x-API-key: q8Zr/4kTx0Lw9aBcD1eFg=="} {
 		name, _, _ := strings.Cut(line, ":")
 		if !strings.Contains(raw.String(), "\r\n"+line+"\r\n") || len(request.Header.Values(name)) != 1 {
 			t.Errorf("the request should have %s, and no other such header:\n%s", line, &raw)
@@ -440,7 +442,8 @@ func TestARefreshAddsASupplierWithoutChangingThePort(t *testing.T) {
 		own := ca.Issue(label, nil, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{usage} })
 		authtest.WriteFile(t, filepath.Join(s.Dir(), "ssl", label+".pem"), own.PEM)
 	}
-	b := newBackEnd(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("supplier", nil).Certificate}, ClientAuth: tls.RequireAnyClientCert}, echo)
+	b := newBackEnd(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("supplier", nil).Certificate},
+		ClientAuth: tls.RequireAnyClientCert}, echo)
 	s.run(callFlow("F", "URL('"+b.URL+"') CERTLABL('buyer')", false))
 	install("buyer", x509.ExtKeyUsageClientAuth)
 	authtest.WriteFile(t, filepath.Join(s.Dir(), "suppliers.pem"), ca.PEM())

@@ -38,7 +38,8 @@ const (
 	historyDeadline = 10 * time.Second
 	historyType     = "application/vnd.api+json"
 	// historyRequest has something new in each request, and headers with an unusual spelling.
-	historyRequest = `SET OutputRoot.HTTPRequestHeader.client_id = 'shop'; SET OutputRoot.HTTPRequestHeader."content-TYPE" = '` + historyType + `';
+	historyRequest = `SET OutputRoot.HTTPRequestHeader.client_id = 'shop';
+		SET OutputRoot.HTTPRequestHeader."content-TYPE" = '` + historyType + `';
 		SET OutputRoot.JSON.Data = ROW(InputRoot.JSON.Data.n AS N, InputRoot.MQMD.BackoutCount AS Backouts, UUIDASCHAR AS Token);`
 )
 
@@ -84,7 +85,8 @@ func newCallHistory(r *rig, seed uint64) *callHistory {
 			f.attributes += " REPEAT(YES)"
 		}
 		n.script = flowScript(f.name, fmt.Sprintf("IN MQINPUT QNAME(%s) DOMAIN(JSON); PRE COMPUTE MODULE(Request);"+
-			"CALL HTTPREQ URL('https://%s/pay') TIMEOUT(30) MAXCALLS(%d) %s; %s", f.queue, strings.ToLower(f.name), n.maxCalls, f.attributes, f.wires))
+			"CALL HTTPREQ URL('https://%s/pay') TIMEOUT(30) MAXCALLS(%d) %s; %s",
+			f.queue, strings.ToLower(f.name), n.maxCalls, f.attributes, f.wires))
 		h.nodes[strings.ToLower(f.name)] = n
 		r.mqsc(n.script)
 	}

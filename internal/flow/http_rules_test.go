@@ -169,7 +169,8 @@ func TestTheKeyOfACall(t *testing.T) {
 		r.module("COMPUTE", "Loop", `DECLARE i INTEGER 1 + InputRoot.MQMD.BackoutCount; WHILE i <= 3 DO
 			SET OutputLocalEnvironment.Destination.HTTP.Parameters.id = i; PROPAGATE; SET i = i + 1; END WHILE;
 			IF InputRoot.MQMD.BackoutCount = 0 THEN THROW USER EXCEPTION; END IF; RETURN FALSE;`)
-		r.flow("F", "IN MQINPUT QNAME(F.IN); L COMPUTE MODULE(Loop) CMPMODE(LEMSG); CALL HTTPREQ URL('https://a.example/{id}'); IN > L > CALL")
+		r.flow("F", "IN MQINPUT QNAME(F.IN); L COMPUTE MODULE(Loop) CMPMODE(LEMSG)",
+			"CALL HTTPREQ URL('https://a.example/{id}'); IN > L > CALL")
 		r.put("F.IN", "x")
 		r.pass(10)
 		r.equal("keys", r.keysOf(5), []int{1, 2, 3, 2, 3})
@@ -195,7 +196,8 @@ func TestTheKeyOfACall(t *testing.T) {
 	})
 	scenario(t, "follows the aggregation of a result or a timeout", func(r *rig) {
 		r.module("COMPUTE", "Token", "SET OutputRoot.JSON.Data.token = UUIDASCHAR;")
-		r.pair(10, 0, "MAP COMPUTE MODULE(Token); TMAP COMPUTE MODULE(Token); CALL HTTPREQ URL('https://a.example'); MAP > CALL; TMAP > CALL")
+		r.pair(10, 0, "MAP COMPUTE MODULE(Token); TMAP COMPUTE MODULE(Token)",
+			"CALL HTTPREQ URL('https://a.example'); MAP > CALL; TMAP > CALL")
 		failures := 0
 		r.web.answers(func(webCall) (*http.Response, error) {
 			failures++
@@ -394,7 +396,8 @@ func TestTheCapacityOfANode(t *testing.T) {
 	})
 	scenario(t, "the calls of all nodes leave no node without a turn", func(r *rig) {
 		r.web.hangs()
-		r.flow("F", strings.Replace(loneLeg("MAXCALLS(256)"), "F.IN", "R.A", 1), "CALL2 HTTPREQ URL('https://a.example') REPLYQ(HELD); IN > CALL2")
+		r.flow("F", strings.Replace(loneLeg("MAXCALLS(256)"), "F.IN", "R.A", 1),
+			"CALL2 HTTPREQ URL('https://a.example') REPLYQ(HELD); IN > CALL2")
 		for range 256 {
 			r.send("R.A", "x")
 		}
@@ -444,7 +447,8 @@ func TestWhatIsSent(t *testing.T) {
 		r.put("F.IN", `{"to":{"QueryString":{"id":[4,"a b"],"none":[],"lat":5.252e1}},"header":{"X-Id":[4,5]}}`)
 		c := r.called(1)[0]
 		r.equal("query and header", []any{c.URL.RawQuery, c.Header["X-Id"]}, "[id=4&id=a%20b&none&lat=52.52 [4 5]]")
-		for _, input := range []string{`"to":{"QueryString":{"id":{"a":1}}}`, `"to":{"QueryString":{"id":[[1]]}}`, `"header":{"A":[{"b":1}]}`} {
+		for _, input := range []string{`"to":{"QueryString":{"id":{"a":1}}}`, `"to":{"QueryString":{"id":[[1]]}}`,
+			`"header":{"A":[{"b":1}]}`} {
 			r.put("F.IN", "{"+input+"}")
 			r.equal("failures of "+input, len(r.drain("O.CATCH.IN")), 1)
 		}
@@ -452,7 +456,8 @@ func TestWhatIsSent(t *testing.T) {
 	})
 	scenario(t, "a FLOAT has no exponent", func(r *rig) {
 		r.module("COMPUTE", "Prepare", `DECLARE lat FLOAT 52.52; SET OutputRoot.HTTPRequestHeader.Lat = lat;
-			SET OutputLocalEnvironment.Destination.HTTP.QueryString.lat = lat; SET OutputLocalEnvironment.Destination.HTTP.Parameters.lat = lat;`)
+			SET OutputLocalEnvironment.Destination.HTTP.QueryString.lat = lat;
+			SET OutputLocalEnvironment.Destination.HTTP.Parameters.lat = lat;`)
 		r.flow("F", webStep, stepPrepare, "CALL HTTPREQ URL('https://a.example/{lat}') METHOD(GET)")
 		r.put("F.IN", "{}")
 		c := r.called(1)[0]
@@ -464,7 +469,8 @@ func TestWhatIsSent(t *testing.T) {
 			SET OutputRoot.HTTPReplyHeader."Content-Type" = InputRoot.JSON.Data.type;`)
 		r.flow("F", "IN HTTPINPUT URLPATH('/a') DOMAIN(JSON); PRE COMPUTE MODULE(Prepare); CALL HTTPREQ URL('https://a.example')",
 			"OUT HTTPREPLY; IN > PRE > CALL; PRE > OUT")
-		for stated, body := range map[string]string{"Text/XML": "<a>é</a>", "application/soap+xml;action=urn:get;charset=latin1": "<a>\xe9</a>"} {
+		for stated, body := range map[string]string{"Text/XML": "<a>é</a>",
+			"application/soap+xml;action=urn:get;charset=latin1": "<a>\xe9</a>"} {
 			r.request("/a", `{"type":"`+stated+`"}`)(200, "Content-Type:["+stated+"]", body)
 			c := r.called(1)[0]
 			r.equal("request", []string{c.Header.Get("Content-Type"), c.body}, []string{stated, body})
@@ -479,7 +485,8 @@ func TestWhatIsSent(t *testing.T) {
 	})
 	scenario(t, "an invalid traceparent is not passed on", func(r *rig) {
 		r.flow("F", "IN HTTPINPUT URLPATH('/a'); CALL HTTPREQ URL('https://a.example'); OUT HTTPREPLY; IN > CALL > OUT")
-		for _, parent := range []string{"00-" + strings.Repeat("0", 32) + "-b7ad6b7169203331-01", "00-" + strings.Repeat("a", 32) + "-0000000000000000-01"} {
+		for _, parent := range []string{"00-" + strings.Repeat("0", 32) + "-b7ad6b7169203331-01",
+			"00-" + strings.Repeat("a", 32) + "-0000000000000000-01"} {
 			r.request("/a", "x", "Traceparent", parent)(200)
 			r.equal("traceparent", r.called(1)[0].Header.Get("Traceparent"), "")
 		}
@@ -487,7 +494,8 @@ func TestWhatIsSent(t *testing.T) {
 	scenario(t, "a response in UTF-16 is read by its mark", func(r *rig) {
 		r.showModule("InputRoot.XMLNSC.a")
 		r.flow("F", webStep, "CALL HTTPREQ URL('https://a.example') DOMAIN(XMLNSC); POST COMPUTE MODULE(Show)")
-		for _, body := range []string{"\xff\xfe<\x00a\x00>\x00\xeb\x00<\x00/\x00a\x00>\x00", "\xfe\xff\x00<\x00a\x00>\x00\xeb\x00<\x00/\x00a\x00>"} {
+		for _, body := range []string{"\xff\xfe<\x00a\x00>\x00\xeb\x00<\x00/\x00a\x00>\x00",
+			"\xfe\xff\x00<\x00a\x00>\x00\xeb\x00<\x00/\x00a\x00>"} {
 			r.web.always(200, body, "Content-Type", "application/xml")
 			r.put("F.IN", "{}")
 			r.want("O.OUT", "ë")
