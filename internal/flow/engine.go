@@ -112,6 +112,9 @@ func New(o Options) *Engine {
 func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 	e.qm = m
 	e.noteSpareNodes()
+	if queue := e.localQueue(objdef.HTTPRequestQueue); queue != nil {
+		_, e.requests.atStart = queue.Mark()
+	}
 	var value string
 	if value, e.compat = e.opt.LookupEnv(compatVariable); e.compat {
 		m.Log().Info().Msgf("%s is %q: CONTROL wires of AGGRCTL nodes are used", compatVariable, value)

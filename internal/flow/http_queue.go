@@ -31,6 +31,7 @@ var errNodeGone = errors.New("the request is not sent, because its HTTPREQ node 
 // requestQueue is the engine's view of objdef.HTTPRequestQueue.
 type requestQueue struct {
 	watcher sync.WaitGroup // of answerOrphans
+	atStart mqi.Token      // the mark of the queue when the queue manager started
 
 	mu       invariants.Mutex
 	queue    *qmgr.Queue      // that counts describes; nil if they must be loaded
@@ -38,6 +39,11 @@ type requestQueue struct {
 	watching bool
 	senders  map[*senders]bool      // those that still have a goroutine
 	outcomes map[requestID]*outcome // of the requests that senders have
+}
+
+// mayHaveBeenSent reports whether an earlier sender may have made a try. A crash, a failover or a restore leaves no record of one.
+func (r *requestQueue) mayHaveBeenSent(request *getRequest) bool {
+	return request.MD.BackoutCount > 0 || qmgr.PutBefore(request.Message.Token, r.atStart)
 }
 
 // holdsRequestsSafely reports whether only this queue manager's HTTPREQ nodes can fill a queue with that name, and only they will read it.
@@ -196,7 +202,7 @@ func (s *session) answerOrphan(g *getRequest) error {
 		record = &httpcall.Record{Header: http.Header{}}
 	}
 	record.SetKey(g.MD.MsgID[:])
-	for _, write := range writesOfCall(g, record, httpcall.Result{Err: errNodeGone}, false, "BLOB") {
+	for _, write := range writesOfCall(g, record, httpcall.Result{Err: errNodeGone}, s.engine.requests.mayHaveBeenSent(g), "BLOB") {
 		if err := write(s); err != nil {
 			return err
 		}

@@ -14,14 +14,14 @@ import (
 // What the end of a leg's call leaves on queues.
 
 // writesOfCall returns the response to a request, and before it the request's dead letter if the service has failed and no aggregation
-// with a deadline owns the request. A retry would book for an aggregation that has ended. sent reports whether any try was sent.
+// with a deadline owns the request. A retry would book for an aggregation that has ended. sent reports whether a try may have been sent.
 func writesOfCall(request *getRequest, record *httpcall.Record, result httpcall.Result, sent bool, domain string) []write {
 	md := &request.MD
 	respond := func(unit *session) error { return unit.respond(md, record.Key(), result.Reply(), domain) }
 	if !result.Failed() || record.Deadline != 0 || md.Persistence != mqi.MQPER_PERSISTENT {
 		return []write{respond}
 	}
-	reason := either[mqi.RC](sent || md.BackoutCount > 0, mqi.MQRC_BACKOUT_THRESHOLD_REACHED, mqi.MQRC_HOST_NOT_AVAILABLE)
+	reason := either[mqi.RC](sent, mqi.MQRC_BACKOUT_THRESHOLD_REACHED, mqi.MQRC_HOST_NOT_AVAILABLE)
 	return []write{func(unit *session) error { return unit.deadLetterRequest(&request.Message, reason) }, respond}
 }
 

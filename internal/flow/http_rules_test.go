@@ -252,6 +252,17 @@ func TestWhoOwnsAFailedRequest(t *testing.T) {
 			r.deadRequests(mqi.MQRC_BACKOUT_THRESHOLD_REACHED, 1)
 		}
 	})
+	scenario(t, "nor does a start, which cannot know what the last run has sent", func(r *rig) {
+		r.web.hangs()
+		r.flow("F", loneLeg(" MAXCALLS(1)"))
+		r.put("F.IN", "in progress")
+		r.put("F.IN", "never backed out, as after a crash")
+		r.web.refuses()
+		r.restart()
+		r.put("F.IN", "new")
+		r.pass(90)
+		r.equal("retried without a selection", r.retryDeadLetters(false), 1)
+	})
 	scenario(t, "no dead letter for an answer, a nonpersistent request or a deadline", func(r *rig) {
 		r.flow("F", strings.Replace(loneLeg(""), "F.IN", "R.A", 1))
 		r.web.always(404, "")

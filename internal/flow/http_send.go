@@ -293,7 +293,8 @@ func (s *senders) decide(ctx context.Context, turn *httpcall.Turn, request *getR
 	if stopped {
 		return nil, sent
 	}
-	return writesOfCall(request, record, result, sent, s.node.Get("DOMAIN")), sent
+	mayHaveActed := sent || s.flow.engine.requests.mayHaveBeenSent(request)
+	return writesOfCall(request, record, result, mayHaveActed, s.node.Get("DOMAIN")), sent
 }
 
 // awaitEndOfPause waits while the service has asked for a pause, but not beyond a time unless that is zero. It reports false if the flow
