@@ -128,6 +128,9 @@ func isFlow(m *qmgr.Manager, application string) bool {
 // whyUnread says why a queue has no consumer. more is the number of messages that are about to be put.
 func whyUnread(m *qmgr.Manager, q *qmgr.Queue, d *qmgr.Def, more int) string {
 	const text = "no application has it open for input"
+	if d.Name == qmgr.RetainedQueue || d.Name == qmgr.DurableStore {
+		return "it only counts retained publications or durable subscriptions, and qmgrd topics shows where those are"
+	}
 	if s := m.Subscriptions().OwnerOf(d.Name); s != nil && s.Conn() == "" && s.Durable {
 		return text + ": " + describeUnused(m, s, q.LastGet())
 	}

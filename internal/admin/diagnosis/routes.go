@@ -109,24 +109,27 @@ func WaitingMembers(m *qmgr.Manager) string {
 	for _, member := range group.Peers() {
 		if n := waiting(member); n > 0 && !slices.Contains(active, member) {
 			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active (qmgrd messages count %s %s --destination @%[2]s "+
-				"selects them, also with move or delete)", n, member, m.Name(), xmitq.IGQQueue))
+				"selects them; start it, or unless it has failed, move them aside and back again when it runs)", n, member, m.Name(), xmitq.IGQQueue))
 		}
 	}
-	format := "%d wait for member %s, which does not respond or has a full queue that holds up all others, or is only busy " +
-		"(qmgrd top there shows which)"
-	if len(parts) > 0 { // those explain the queue's age, so the others may only be passing
-		format = "%d are for the active member %s"
+	own, obstacle := waiting(m.Name()), group.Obstacle()
+	if own > 0 && obstacle != "" {
+		parts = append(parts, fmt.Sprintf("%d wait for this member, because %s", own, obstacle))
 	}
-	for _, member := range active {
-		switch n, obstacle := waiting(member), group.Obstacle(); {
-		case n == 0:
-		case member != m.Name():
-			parts = append(parts, fmt.Sprintf(format, n, member))
-		case obstacle != "":
-			parts = append(parts, fmt.Sprintf("%d wait for this member, because %s", n, obstacle))
-		default:
-			parts = append(parts, fmt.Sprintf("%d are for this member, which is delivering them", n))
-		}
+	others := slices.DeleteFunc(active, func(member string) bool { return member == m.Name() || waiting(member) == 0 })
+	format := "%d are for the active member %s" // they may only be passing, if anything else can explain the queue's age
+	if len(parts) == 0 && len(others) == 1 {
+		format = "%d wait for member %s, which does not respond or has a full queue that holds up all others, or is only busy " +
+			"(qmgrd top there shows which)"
+	}
+	for _, member := range others {
+		parts = append(parts, fmt.Sprintf(format, waiting(member), member))
+	}
+	if len(others) > 1 {
+		parts = append(parts, "qmgrd top on each of those shows whether it is held up")
+	}
+	if own > 0 && obstacle == "" {
+		parts = append(parts, fmt.Sprintf("%d are for this member, which is delivering them", own))
 	}
 	return strings.Join(parts, "; ")
 }
