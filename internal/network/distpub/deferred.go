@@ -17,12 +17,20 @@ const maxDeferred = 20_000
 // delayPerKey limits the rate of retries when many keys fail.
 const delayPerKey = 5 * time.Millisecond
 
+// After failuresAtOnce failed retries, a pass through the list lets other messages go first for passInterruption.
+const (
+	failuresAtOnce   = 10
+	passInterruption = 20 * time.Millisecond
+)
+
 // deferred lists the messages that wait for a retry: those that failed, and later ones with the same order key. They
 // stay on their queue, marked for the reader's handle.
 type deferred struct {
 	list []waiting // in the order of the queue
 	keys map[string]bool
 	due  time.Time
+	// passed counts the first messages of the list, which an interrupted pass has dealt with.
+	passed int
 
 	failing int                        // keys whose first message has failed for another cause than a draining queue
 	full    map[mover.Destination]bool // draining queues that messages in the list wait for
@@ -66,6 +74,12 @@ func (d *deferred) add(w waiting) {
 		d.full[*w.draining] = true
 	}
 	d.list, d.keys[w.key] = append(d.list, w), true
+}
+
+func (d *deferred) addAll(list []waiting) {
+	for _, w := range list {
+		d.add(w)
+	}
 }
 
 // holdsUp reports whether a message must wait for one in the list.
@@ -143,23 +157,33 @@ func senderOf(m *message) string {
 }
 
 // retryDeferred processes the deferred messages, if that is due, up to the first failure for each key and for each
-// queue that is draining.
+// queue that is draining. Each failure costs a sync, so it interrupts a pass with many, and the next call continues that.
 func (r *reader) retryDeferred(ctx context.Context) error {
 	if len(r.deferred.list) == 0 || r.clock.Now().Before(r.deferred.due) {
 		return nil
 	}
-	d, list := &r.deferred, r.deferred.list
+	d := &r.deferred
+	passed, list := d.list[:d.passed], d.list[d.passed:]
 	*d = deferred{}
-	for len(list) > 0 {
+	d.addAll(passed)
+	for failures := 0; len(list) > 0; {
+		if failures == failuresAtOnce {
+			d.passed = len(d.list)
+			d.addAll(list)
+			d.due = r.clock.Now().Add(passInterruption)
+			return nil
+		}
 		if w := list[0]; d.holdsUp(w) || w.draining == nil && r.clock.Now().Before(w.due) {
 			d.add(w)
 			list = list[1:]
 			continue
 		}
+		before := len(d.list)
 		done, err := r.retryBatch(ctx, list)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
+		failures += len(d.list) - before
 		list = list[done:]
 	}
 	if earliest := r.clock.Now().Add(d.pause()); d.due.Before(earliest) {

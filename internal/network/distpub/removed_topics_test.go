@@ -314,3 +314,30 @@ func TestWhatAPositionMustNotHide(t *testing.T) {
 		}
 	})
 }
+
+// A subscriber is not told of a removal, so it must not get a copy that a slow replay is about to remove.
+func TestSubscriberWaitsWhileAReplayRemovesOldCopies(t *testing.T) {
+	inTree(t, "for longer than for values", func(w *simulation, a, b, _ *site) {
+		a.retainMany(leaked, persistently)
+		b.readOnce()
+		for i := range leaked {
+			a.retainForASecond(fmt.Sprint("N/", i), "x")
+		}
+		w.pass(time.Minute)
+		reading := b.startReading("N/#", 0)
+		w.pass(100 * time.Millisecond)
+		w.exchange()
+		w.pass(100 * time.Millisecond)
+		w.transmit("A", "B", everything)
+		replay := w.transit
+		w.transit = nil
+		for _, m := range replay {
+			w.deliver(m)
+			w.pass(100 * time.Millisecond)
+		}
+		r := w.finish(reading)
+		w.equal("the subscriber", r.texts)
+		w.waited("the subscriber", r.took, 2*freshness.MaxWait, freshness.MaxWaitForRemovals)
+		r.conn.Break()
+	})
+}

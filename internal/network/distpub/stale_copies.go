@@ -20,6 +20,8 @@ import (
 const (
 	// maxChecked limits the retained publications that are read for one wait.
 	maxChecked = 1000
+	// removalGap is the time without a removal after which a replay counts as having no more.
+	removalGap = freshness.MaxWait / 2
 	// linkCheckInterval is how long the state of a link is relied on, and the longest pause of a wait.
 	linkCheckInterval = 50 * time.Millisecond
 )
@@ -36,6 +38,10 @@ type replayWait struct {
 	e     *Engine
 	began time.Time
 	stale []staleCopy
+
+	filters     []*pubsub.Filter // of the new subscriptions that can get a replay
+	unchecked   bool             // they match more than maxChecked publications
+	lastRemoval time.Time        // of a copy that they match
 
 	down        map[pubsub.Peer]bool
 	downChecked time.Time
@@ -56,6 +62,9 @@ func (e *Engine) StaleCopies(p pubsub.Pattern) (await func(context.Context)) {
 // pause grows with the wait, so that a quick replay is noticed quickly.
 func (w *replayWait) pause() time.Duration {
 	waited := w.e.m.Clock().Now().Sub(w.began)
+	if waited >= freshness.MaxWait {
+		return linkCheckInterval
+	}
 	return min(max(waited/8, time.Millisecond), linkCheckInterval, freshness.MaxWait-waited)
 }
 
@@ -74,10 +83,12 @@ func (e *Engine) newReplayWait(subscriber pubsub.Peer, patterns []pubsub.Pattern
 		if err != nil || !slices.ContainsFunc(v.Peers, isNew) {
 			continue
 		}
+		w.filters = append(w.filters, filter)
 		for at := range e.m.Topics().AllRetained(filter) {
 			checked++
 			if checked > maxChecked {
-				return w
+				w.unchecked = true
+				break
 			}
 			held, _, _ := e.m.Subscriptions().Retained().Held(at.Topic) // its delivery reports an unreadable one
 			if held == nil || held.Origin == v.Self {
@@ -137,12 +148,29 @@ func (w *replayWait) over() bool {
 	if len(w.stale) > 0 && w.e.m.Clock().Now().Sub(w.began).Abs() < freshness.MaxWait {
 		return false
 	}
+	if w.removesOldCopies() {
+		return false
+	}
 	for _, c := range w.stale {
 		if w.awaits(v, c) {
 			w.e.freshness.Unanswered(c.origin)
 		}
 	}
 	return true
+}
+
+// removesOldCopies reports whether a replay that is too large to be awaited by topic is still removing copies that the subscriber would get.
+func (w *replayWait) removesOldCopies() bool {
+	now := w.e.m.Clock().Now()
+	waited := now.Sub(w.began).Abs()
+	if !w.unchecked && waited < removalGap || waited >= freshness.MaxWaitForRemovals {
+		return false
+	}
+	last := w.e.freshness.LastRemoval()
+	if slices.ContainsFunc(w.filters, func(f *pubsub.Filter) bool { return f.Match(last.Topic) }) {
+		w.lastRemoval = last.At
+	}
+	return now.Sub(w.lastRemoval).Abs() < removalGap
 }
 
 // awaits reports whether no source has confirmed a copy, and one still can.
