@@ -22,7 +22,8 @@ const defaultCredentialsDir = "credentials"
 // callEnvironment gives HTTPREQ nodes their trust, client certificates and credentials.
 func (d *daemon) callEnvironment() httpcall.Environment {
 	dir := config.RelativeTo(d.dir, cmp.Or(d.cfg.CredentialsDir, defaultCredentialsDir))
-	return httpcall.Environment{TLS: d.security.callTLS, LoopbackOnly: d.loopbackOnly(), Forbidden: d.isolation(),
+	return httpcall.Environment{TLS: d.security.callTLS, TLSVersion: d.security.refreshes.Load,
+		LoopbackOnly: d.loopbackOnly(), Forbidden: d.isolation(),
 		ReadCredentials: func(name string) ([]byte, error) { return readCredentials(filepath.Join(dir, filepath.Base(name))) }}
 }
 
@@ -69,7 +70,9 @@ func (s *security) callTLS(ctx context.Context, label string) (*tls.Config, erro
 	if err != nil {
 		return nil, fmt.Errorf("CERTLABL(%s): the key repository cannot be used, because %w", label, err)
 	}
-	settings.Certificates = []tls.Certificate{own}
+	// CERTLABL is sent even if the server's list of authorities lacks its issuer. Some servers ask for it only after they have seen the path.
+	settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil }
+	settings.Renegotiation = tls.RenegotiateOnceAsClient
 	return settings, nil
 }
 

@@ -31,6 +31,7 @@ type security struct {
 	keyCheck    keyCheck
 	servesHTTPS atomic.Bool
 	callTrust   atomic.Pointer[string] // HTTPSKeyStore at the last refresh; nil before the first
+	refreshes   atomic.Uint64          // of the keys
 	usersRead   atomic.Pointer[usersReading]
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]

@@ -30,6 +30,7 @@ func (h securityHost) Users() (*auth.Users, error) {
 // ReloadTLS implements access.SecurityHost.
 func (h securityHost) ReloadTLS() ([]string, error) {
 	defer h.s.compareCertificates()
+	defer h.s.refreshes.Add(1)
 	before := h.s.keys.Presented()
 	_, labelOfPorts := h.s.keys.OfPorts()
 	warnings, err := h.s.loadKeys()

@@ -27,6 +27,8 @@ import (
 type Environment struct {
 	// TLS returns the configuration of a new connection, with the client certificate of a label unless that is blank.
 	TLS func(ctx context.Context, label string) (*tls.Config, error)
+	// TLSVersion, if set, returns a number that rises whenever what TLS returns may have changed. No call reuses an older connection.
+	TLSVersion func() uint64
 	// ReadCredentials returns the file that CREDS names, or more than MaxCredentials bytes of it.
 	ReadCredentials func(name string) ([]byte, error)
 	LoopbackOnly    bool
@@ -64,7 +66,7 @@ func NewClient(node Node, env Environment, clk clock.Clock) *Client {
 		c.reusing = env.Transport(node.Flow, node.Name)
 		c.fresh = c.reusing
 	} else {
-		c.reusing, c.fresh = c.newTransport(true), c.newTransport(false)
+		c.reusing, c.fresh = &pool{client: c}, c.newTransport(false)
 	}
 	return c
 }
@@ -72,7 +74,7 @@ func NewClient(node Node, env Environment, clk clock.Clock) *Client {
 // Close ends the idle connections, and those that are still being made.
 func (c *Client) Close() {
 	for _, transport := range [...]http.RoundTripper{c.reusing, c.fresh} {
-		if network, ok := transport.(*http.Transport); ok {
+		if network, ok := transport.(interface{ CloseIdleConnections() }); ok {
 			network.CloseIdleConnections()
 		}
 	}
@@ -203,6 +205,9 @@ func (c *Client) readResponse(ctx context.Context, answer *http.Response, method
 	}
 	if method != http.MethodHead {
 		response.Body, err = c.readBody(ctx, answer, reserve)
+	}
+	if err := httpmsg.CheckCharset(response.Header.Get("Content-Type")); err != nil {
+		response.Header.Set(causeHeader, err.Error()+", so the body is read as UTF-8")
 	}
 	return response, err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// causeHeader says why there was no answer. A server cannot set it.
+// causeHeader says why there was no answer, or why its body may be unreadable. A server cannot set it.
 const causeHeader = "X-Qmgrd-Error"
 
 // keyField has the Idempotency-Key of the request to which the response of a leg belongs.
@@ -59,8 +59,11 @@ func (r *Response) RetryAfter(now time.Time) (pause time.Duration, given bool) {
 		return 0, false
 	}
 	text := r.Header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return min(time.Duration(seconds)*time.Second, maxRetryAfter), true
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 {
+		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second)), true
+	}
+	if serverNow, err := http.ParseTime(r.Header.Get("Date")); err == nil { // the server's clock may differ
+		now = serverNow
 	}
 	if at, err := http.ParseTime(text); err == nil {
 		return min(max(0, at.Sub(now)), maxRetryAfter), true

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
 )
 
@@ -33,6 +34,40 @@ func (c *Client) newTransport(reuse bool) *http.Transport {
 	}
 	return &http.Transport{DialContext: dial, DialTLSContext: c.dialTLS, Proxy: refuseReplay, MaxResponseHeaderBytes: maxHeaderBytes,
 		DisableKeepAlives: !reuse, IdleConnTimeout: idleLimit, MaxIdleConns: c.node.MaxCalls, MaxIdleConnsPerHost: c.node.MaxCalls}
+}
+
+// pool is the transport that reuses connections. A busy connection never becomes idle for long, so a refresh of the keys replaces them all.
+type pool struct {
+	client *Client
+
+	mu      invariants.Mutex
+	current *http.Transport // nil before the first request
+	version uint64          // see Environment.TLSVersion
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p *pool) RoundTrip(request *http.Request) (*http.Response, error) {
+	var version uint64
+	if p.client.env.TLSVersion != nil {
+		version = p.client.env.TLSVersion()
+	}
+	p.mu.Lock()
+	if p.current == nil || p.version < version { // the connections of the former one end after idleLimit
+		p.current, p.version = p.client.newTransport(true), version
+	}
+	transport := p.current
+	p.mu.Unlock()
+	return transport.RoundTrip(request)
+}
+
+// CloseIdleConnections is that of http.Transport.
+func (p *pool) CloseIdleConnections() {
+	p.mu.Lock()
+	transport := p.current
+	p.mu.Unlock()
+	if transport != nil {
+		transport.CloseIdleConnections()
+	}
 }
 
 // countedConn counts the writes that have sent something, or are still in progress.

@@ -95,6 +95,12 @@ func hasUTF16Mark(body []byte) bool {
 	return err == nil
 }
 
+// CheckCharset returns an error if a content type names a charset that is not supported.
+func CheckCharset(contentType string) error {
+	_, err := charsetOf(contentType)
+	return err
+}
+
 // CodingOf returns the coding of a body: UTF-16 if it has that byte-order mark, else the charset of its content type if that is known,
 // else the one that it declares, else UTF-8.
 func CodingOf(contentType string, body []byte) esql.ParseOptions {
