@@ -4,6 +4,7 @@ package msghead
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,7 @@ func (h *Head) Decode(b []byte, texts bool, like *Head) error {
 	md.BackoutCount = int32(le.Uint32(b[headBackout:]))
 	h.PutNanos = int64(le.Uint64(b[6:]))
 	h.Expire = int64(le.Uint64(b[14:]))
+	md.Expiry = h.lifetime()
 	number := func(i int) int32 { return int32(le.Uint32(b[22+4*i:])) }
 	md.Version, md.Report, md.MsgType, md.Feedback = number(0), number(1), number(2), number(3)
 	md.Encoding, md.CodedCharSetID, md.Priority, md.Persistence = number(4), number(5), number(6), number(7)
@@ -148,6 +150,15 @@ func (h *Head) Decode(b []byte, texts bool, like *Head) error {
 		h.Props = append([]byte(nil), p[4:4+n]...)
 	}
 	return nil
+}
+
+// lifetime returns MQMD.Expiry as it was at the put, because only Expire is stored. ExpiryLeft returns the present value.
+func (h *Head) lifetime() int32 {
+	if h.Expire == 0 {
+		return mqi.MQEI_UNLIMITED
+	}
+	tenths := (h.Expire - h.PutNanos/int64(time.Millisecond) + 99) / 100
+	return int32(min(max(tenths, 1), math.MaxInt32))
 }
 
 // Extension returns what follows the head in b, which Decode has accepted. Earlier releases ignore it.

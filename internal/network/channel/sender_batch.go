@@ -162,8 +162,10 @@ func (s *sender) prepare(m *Message, md *mqi.MD, f *frame.Frame) mqi.RC {
 		*m = Message{xmitq.Header{RemoteQName: s.def.xmitQ, RemoteQMgrName: s.e.qm.Name(), MD: *md}, f.Data}
 		return mqi.MQFB_XMIT_Q_MSG_ERROR
 	}
-	if s.convert || md.Expiry != mqi.MQEI_UNLIMITED || md.Encoding != mqi.MQENC_NATIVE {
-		if md.Expiry != mqi.MQEI_UNLIMITED {
+	// Release 0.11.0 stored retained copies with Expiry 0 in the MQXQH, which no receiver accepts.
+	setsExpiry := md.Expiry != mqi.MQEI_UNLIMITED || m.MD.Expiry == 0
+	if s.convert || setsExpiry || md.Encoding != mqi.MQENC_NATIVE {
+		if setsExpiry {
 			m.MD.Expiry = md.Expiry // the time on the transmission queue counts
 		}
 		out := *m
