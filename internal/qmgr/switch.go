@@ -169,21 +169,26 @@ func (w *switching) dropManagedQueues(ctx context.Context) (*Replacement, error)
 	return nil, nil
 }
 
-// prepare adds the definition of a new subscription to the change, and returns its entry for the tree. One that takes the name of another
-// also keeps its SUBID, its generated DESTCORL and its managed queue.
-func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
-	d, old := r.Def, r.Object.Def()
-	d.SetSubExtra(objdef.SubExtra{Topic: r.Topic, Expires: w.subs.expiryOf(d)})
-	if old != nil {
-		if d.Get("DESTCORL") == d.Get("SUBID") {
-			d.Set("DESTCORL", old.Get("SUBID"))
-		}
-		d.Set("SUBID", old.Get("SUBID"))
+// inherit gives a new subscription the SUBID, the generated DESTCORL and the managed queue of the one whose name it takes. old may be nil.
+func inherit(d, old *Def) {
+	if old == nil {
+		return
 	}
+	if d.Get("DESTCORL") == d.Get("SUBID") {
+		d.Set("DESTCORL", old.Get("SUBID"))
+	}
+	d.Set("SUBID", old.Get("SUBID"))
 	if KeepsQueue(old, d) {
 		d.Set("DEST", old.Get("DEST"))
 		d.Set("DESTQMGR", old.Get("DESTQMGR"))
 	}
+}
+
+// prepare adds the definition of a new subscription to the change, and returns its entry for the tree.
+func (w *switching) prepare(r *Replacement) (*pubsub.Sub, error) {
+	d, old := r.Def, r.Object.Def()
+	d.SetSubExtra(objdef.SubExtra{Topic: r.Topic, Expires: w.subs.expiryOf(d)})
+	inherit(d, old)
 	s, err := w.subs.treeEntry(r.Object, d)
 	if err != nil {
 		return nil, subError(d.Name, pubsubRC(err), err)

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/qmgr/owed"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // The core's side of package owed: the queues of the subscriptions that a switch has created, and their retained copies.
@@ -23,13 +24,21 @@ func (subs *Subscriptions) newLedger() *owed.Ledger {
 		Submit: m.opt.Store.Submit, Range: m.RangeState})
 }
 
-// AwaitOwed waits until the subscriptions that switches have created have all retained publications for which their queues have space.
-// It returns the names of those that are owed more. The error is that of ctx, or says that the queue manager has stopped.
-func (subs *Subscriptions) AwaitOwed(ctx context.Context) (waiting []string, err error) {
+// LastSwitch returns the record of the last switch, or nil.
+func (subs *Subscriptions) LastSwitch() *owed.Record {
+	if last := subs.lastSwitch.Load(); last != nil {
+		return last.record
+	}
+	return nil
+}
+
+// AwaitOwed waits until the subscriptions of a switch have all retained publications for which their queues have space. A nil record
+// stands for all switches. The error is that of ctx, or says that the queue manager has stopped.
+func (subs *Subscriptions) AwaitOwed(ctx context.Context, r *owed.Record) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(subs.m.ctx, cancel)()
-	return subs.ledger.Await(ctx)
+	return subs.ledger.Await(ctx, r)
 }
 
 // restoreOwed takes up the debts of the last run. Load the subscriptions, the prepared units of work and all retained publications first.
@@ -128,32 +137,46 @@ type owedUnit struct {
 	work uow
 }
 
-func (u *owedUnit) Put(d *owed.Debt, topic string) bool {
+func (u *owedUnit) Put(d *owed.Debt, topic string) (c owed.Copy, done bool) {
 	var value retain.Message
 	at, log := pubsub.RetainedAt{Topic: topic}, u.subs.m.opt.Log
 	err := u.subs.retain.ReadCurrent(&at, &value)
 	if err != nil {
 		log.Error().Err(err).Str("topic", topic).Msg("retained publications not readable")
-		return false
+		return c, false
 	}
 	p := u.subs.owedValue(d, at, &value)
 	if p == nil {
-		return true
+		return c, true
 	}
 	copies := u.subs.copier(&u.work, currentCopy)
 	_, refusal := copies.send(d.Sub, p)
 	if refusal == 0 || mover.Classify(refusal) != mover.Refused {
-		return refusal == 0
+		return owed.Copy{Of: at.Ref}, refusal == 0
 	}
 	u.work.discardCopy(d.Sub, p)
 	log.Warn().Str("topic", topic).Str("sub", d.Sub.Name).Int32("rc", int32(refusal)).
 		Msg("the queue of a new subscription does not accept a retained publication; the publication is still retained")
-	return true
+	return owed.Copy{Of: at.Ref, Refusal: refusal}, true
 }
 
-func (u *owedUnit) Commit() error {
-	defer u.subs.m.leftover(&u.work)
-	return u.subs.m.commit(&u.work)
+func (u *owedUnit) Commit(progress func(*store.Tx)) error {
+	m := u.subs.m
+	defer m.leftover(&u.work)
+	if !m.needsGroup(&u.work) {
+		progress(&u.work.tx)
+		return m.commit(&u.work)
+	}
+	err := m.commit(&u.work) // the local part of a group's unit of work holds only messages
+	if err != nil {
+		return err
+	}
+	var tx store.Tx
+	progress(&tx)
+	if tx.Len() > 0 {
+		m.opt.Store.Submit(&tx) // if it fails, the page is only sent again after a restart
+	}
+	return nil
 }
 
 func (u *owedUnit) End() {

@@ -18,8 +18,13 @@ const owedPrefix = "sub-owed/" // the stored key, which must not change
 // awaitOwed returns the subscriptions whose queues have no space for what they are owed.
 func (r *rig) awaitOwed() string {
 	r.t.Helper()
-	waiting, err := r.m.subs.AwaitOwed(bg)
-	wantRC(r.t, err, 0)
+	wantRC(r.t, r.m.subs.AwaitOwed(bg, nil), 0)
+	var waiting []string
+	for _, d := range r.m.Definitions("*", ClassSub) {
+		if s := r.m.Lookup(ClassSub, d.Name).sub.Load(); s != nil && s.Owner.(*subState).debt.Load() != nil {
+			waiting = append(waiting, d.Name)
+		}
+	}
 	return strings.Join(waiting, " ")
 }
 
@@ -118,6 +123,23 @@ func TestOwedValuesWaitForSpaceAndSurviveAStop(t *testing.T) {
 		r.restart(mode)
 		r.pub("fx/c", "new", mqi.MQPMO_RETAIN, persistent)
 		r.wantOwed("S", "fx/a fx/b fx/d new")
+	}
+}
+
+func TestRestartRepeatsNoOwedValue(t *testing.T) {
+	for _, mode := range []store.StopMode{store.Preempt, store.Immediate} {
+		r := newRig(t, started, onDisk)
+		r.subscriber("S", "other", "MAXDEPTH(4)", "")
+		const topics = "fx/a fx/b fx/c fx/d fx/e fx/f fx/g"
+		r.retainEach(topics)
+		r.switchSub("S", "fx/+")
+		r.restart(mode)
+		r.ok("ALTER QLOCAL(S) MAXDEPTH(8)")
+		if waiting := r.awaitOwed(); waiting != "S" || r.depth("S") != 4 {
+			t.Fatalf("%q waits, and the queue has %d messages", waiting, r.depth("S"))
+		}
+		r.restart(mode)
+		r.wantOwed("S", topics)
 	}
 }
 

@@ -25,7 +25,7 @@ func (p *planner) operate() {
 		case seen[text], c.Object == "FLOW" && c.Verb == "START" && (changedFlows[c.Name] != nil || p.FlowRuns(c.Name)):
 		case c.Verb == "START" && p.isRunning(k), p.refreshes(loadedBy(c)):
 		case c.Verb == "START" && (created[k] || p.staysRunning(k)):
-			p.try(&step{text: text, command: c, place: o.Place})
+			p.try(&step{text: text, command: c, place: o.Place, repeated: p.staysRunning(k)})
 		default:
 			p.notRun = append(p.notRun, o.Note)
 		}

@@ -31,6 +31,9 @@ type Report struct {
 	// MayBeIncomplete says that an undo's period has a crash, which can lose entries of the change log.
 	MayBeIncomplete bool `json:"mayBeIncomplete,omitempty"`
 
+	// NotStarted has the START commands that a failed run has left out, and that another apply does not run.
+	NotStarted []string `json:"notStarted,omitempty"`
+
 	NotRestored []string `json:"notRestored,omitempty"` // by an undo
 	Undo        string   `json:"undo,omitempty"`        // the shell command that reverses a run; the caller sets it
 }
@@ -160,6 +163,12 @@ func (r *Report) Text() string {
 	case r.Failed():
 		lines = append(append(lines, r.remarks("Failed")...),
 			fmt.Sprintf("Only the commands above have run, %d of %d. Remove the cause, and apply again.", done, len(r.Plan)))
+		if len(r.NotStarted) > 0 {
+			lines = append(lines, "That will not start the following objects, so then run these commands with runmqsc:")
+		}
+		for _, command := range r.NotStarted {
+			lines = append(lines, "  "+command)
+		}
 	case done == 0:
 		lines = append(r.remarks(""), r.withoutPlan())
 	default:

@@ -61,14 +61,20 @@ func (s *Service) retainedMayOverflow(sub, queue *objdef.Def) bool {
 	if err != nil || sub.Yes("REQONLY") {
 		return false
 	}
-	space := int(queue.Int("MAXDEPTH"))
-	if live := s.manager.Lookup(objdef.ClassQueue, queue.Name); live != nil && live.Queue != nil {
-		space -= live.Queue.Use().Depth
-	}
+	space := s.freeSpace(queue)
 	for range s.manager.Topics().AllRetained(filter) {
 		if space--; space < 0 {
 			return true
 		}
 	}
 	return false
+}
+
+// freeSpace returns how many more messages a local queue can take once it has a definition.
+func (s *Service) freeSpace(queue *objdef.Def) int {
+	space := int(queue.Int("MAXDEPTH"))
+	if live := s.manager.Lookup(objdef.ClassQueue, queue.Name); live != nil && live.Queue != nil {
+		space -= live.Queue.Use().Depth
+	}
+	return space
 }

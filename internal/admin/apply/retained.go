@@ -3,12 +3,13 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/owed"
 )
 
 const (
@@ -18,30 +19,28 @@ const (
 )
 
 // awaitRetained waits until the subscriptions of a switch have their retained publications, and warns of those that do not.
-func (s *Service) awaitRetained(ctx context.Context, steps []*step, report *Report) {
-	created := map[string]bool{}
-	for _, next := range steps {
-		if next.done && next.createdSub != nil {
-			created[next.createdSub.Name] = true
-		}
-	}
-	if len(created) == 0 {
-		return
-	}
+func (s *Service) awaitRetained(ctx context.Context, record *owed.Record, report *Report) {
 	ctx, cancel := context.WithTimeout(ctx, maxRetainedWait)
 	defer cancel()
-	waiting, err := s.manager.Subscriptions().AwaitOwed(ctx)
-	waiting = slices.DeleteFunc(waiting, func(name string) bool { return !created[name] })
-	message := "the new subscriptions are in effect, and their retained publications are still being sent"
+	err := s.manager.Subscriptions().AwaitOwed(ctx, record)
+	waiting, refusals := record.Status()
+	var messages []string
 	switch {
-	case err != nil:
 	case len(waiting) == 0:
-		return
+	case err != nil:
+		messages = append(messages, "the subscriptions are in effect, and some are still being sent to "+listSubscriptions(waiting))
 	default:
-		message = "some are still to be sent to " + listSubscriptions(waiting) +
-			"; they follow whenever the destination accepts messages and is less than half full"
+		messages = append(messages, "some are still to be sent to "+listSubscriptions(waiting)+
+			"; they follow whenever the destination accepts messages and is less than half full")
 	}
-	report.Warnings = append(report.Warnings, diff.Note{Command: "the retained publications", Messages: []string{message}})
+	for _, r := range refusals {
+		messages = append(messages, fmt.Sprintf("SUB(%s) does not get %d of them, because its destination refuses them; "+
+			"the first is on topic %s (reason %d, %s)", qmgr.ShownSub(r.Sub), r.Values, mqsc.QuoteString(r.Topic),
+			int32(r.Reason), r.Reason.Name()))
+	}
+	if len(messages) > 0 {
+		report.Warnings = append(report.Warnings, diff.Note{Command: "the retained publications", Messages: messages})
+	}
 }
 
 func listSubscriptions(names []string) string {

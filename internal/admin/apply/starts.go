@@ -69,6 +69,21 @@ func (p *planner) isOperated(k qmgr.Key) bool {
 	return slices.ContainsFunc(p.steps, starts) || slices.ContainsFunc(p.operations, stops)
 }
 
+// notStarted returns the START commands that a failure has kept from running, and that the next apply will not plan again, because the
+// commands that called for them have run.
+func notStarted(steps []*step) (commands []string) {
+	changed := map[[2]string]bool{} // whether the last step so far for an object has run
+	for _, s := range steps {
+		c := s.command
+		object := [2]string{c.Object, c.Name}
+		if c.Verb == "START" && !s.done && !s.repeated && !s.restarts && s.way != deployed && changed[object] {
+			commands = append(commands, s.text)
+		}
+		changed[object] = s.done
+	}
+	return commands
+}
+
 // An undo waits this long for the program of a service that it has stopped. The DELETE that follows fails if the program still runs.
 const (
 	maxServiceEnd      = 30 * time.Second

@@ -24,6 +24,8 @@ type Scratch struct {
 	PartSize int
 	// Redacted says that the user of the copy may learn neither a secret nor anything about the server's files.
 	Redacted bool
+	// Switched says that new subscriptions will be part of a Switch, which does not fail because of retained publications.
+	Switched bool
 
 	live, m *qmgr.Manager
 	parts   parts
@@ -222,7 +224,7 @@ func (s *Scratch) noteSubscription(d *objdef.Def) {
 		s.fed[qmName] = true
 	}
 	filter, err := pubsub.ParseFilter(d.SubExtra().Topic, qmgr.SubScheme(d))
-	if err != nil || s.fresh || d.Yes("REQONLY") {
+	if err != nil || s.fresh || s.Switched || d.Yes("REQONLY") {
 		return
 	}
 	tree := s.live.Topics()

@@ -3,6 +3,7 @@ package owed
 import (
 	"sync/atomic"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/missed"
 )
@@ -23,21 +24,54 @@ type Debt struct {
 	Sub *pubsub.Sub // nil if the debt has ended before a restart
 
 	record *Record
+	place  int // in Record.debts
 	subID  [24]byte
 	to     Recipient
 	ended  atomic.Bool
 	// topics has the page that is being sent, and the live copies in flight, which an older value must not follow.
-	topics *missed.Topics
+	topics  *missed.Topics
+	refusal atomic.Pointer[Refusal]
 
 	// Only the ledger's goroutine uses these.
 	page     pubsub.Page
 	searched bool // the search has begun
 	hasMore  bool // the next page has a value for which the queue has had no space
 	stalled  bool // until the next Interval
+	sent     sent
+}
+
+// Refusal describes the values that the queue of a subscription can never take.
+type Refusal struct {
+	Sub    string
+	Values int
+	Topic  string // of the first one
+	Reason mqi.RC // of the first one
+}
+
+func (d *Debt) countRefusal(topic string, reason mqi.RC) {
+	next := Refusal{Sub: d.Sub.Name, Topic: topic, Reason: reason}
+	if last := d.refusal.Load(); last != nil {
+		next = *last
+	}
+	next.Values++
+	d.refusal.Store(&next)
+}
+
+// Status returns the names of the subscriptions that a committed switch still owes values, and the refusals so far.
+func (r *Record) Status() (waiting []string, refusals []Refusal) {
+	for _, d := range r.debts {
+		if !d.hasEnded() {
+			waiting = append(waiting, d.Sub.Name)
+		}
+		if refusal := d.refusal.Load(); refusal != nil {
+			refusals = append(refusals, *refusal)
+		}
+	}
+	return waiting, refusals
 }
 
 func (r *Record) newDebt() *Debt {
-	d := &Debt{record: r, topics: missed.New(new(missed.Budget))}
+	d := &Debt{record: r, place: len(r.debts), topics: missed.New(new(missed.Budget))}
 	r.debts = append(r.debts, d)
 	return d
 }

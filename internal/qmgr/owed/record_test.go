@@ -80,6 +80,7 @@ func FuzzDecode(f *testing.F) {
 	r.Describe()
 	f.Add(r.withHeader())
 	f.Fuzz(func(t *testing.T, value []byte) {
+		_ = loadSent(map[string]sent{}, "0", value) // it must end, and not panic
 		first, err := decode(value)
 		if err != nil {
 			return

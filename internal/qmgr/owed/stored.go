@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// docs/format/values.md describes the two entries of a record in store.TableMeta.
+// docs/format/values.md describes the entries of a record in store.TableMeta.
 const (
 	keyPrefix  = "sub-owed/"
 	doneSuffix = "/done"
@@ -192,25 +193,36 @@ func (r *Record) decodePredecessor(in *reader) error {
 type Stored struct {
 	records []*Record // oldest first
 	done    map[string][]byte
+	sent    map[string]sent
 }
 
 // Load reads the records for Restore.
 func (l *Ledger) Load() (Stored, error) {
-	stored := Stored{done: map[string][]byte{}}
+	stored := Stored{done: map[string][]byte{}, sent: map[string]sent{}}
 	err := l.opt.Range(store.TableMeta, []byte(keyPrefix), func(key, value []byte) error {
-		if bytes.HasSuffix(key, []byte(doneSuffix)) {
-			stored.done[string(key)] = slices.Clone(value)
-			return nil
-		}
-		r, err := decode(value)
+		err := stored.add(string(key), value)
 		if err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}
-		stored.records = append(stored.records, r)
 		return nil
 	})
 	slices.SortFunc(stored.records, func(a, b *Record) int { return bytes.Compare(a.key(), b.key()) })
 	return stored, err
+}
+
+func (s *Stored) add(key string, value []byte) error {
+	switch {
+	case strings.HasSuffix(key, doneSuffix):
+		s.done[key] = slices.Clone(value)
+		return nil
+	case strings.Contains(key, sentInfix):
+		return loadSent(s.sent, key, value)
+	}
+	r, err := decode(value)
+	if err == nil {
+		s.records = append(s.records, r)
+	}
+	return err
 }
 
 // Restore takes up the debts of the last run. find returns the subscription with a SUBID, or nil. Load the subscriptions and all retained
@@ -226,6 +238,7 @@ func (l *Ledger) Restore(stored Stored, find func(subID [24]byte) *pubsub.Sub, r
 		}
 		done := stored.done[string(r.doneKey())]
 		for i, d := range r.debts {
+			d.sent = stored.sent[d.sentPrefix()]
 			s := find(d.subID)
 			if isSet(done, i) || s == nil || ownerOf(s).Born() > r.youngest { // a later switch has reused the SUBID
 				d.End()
