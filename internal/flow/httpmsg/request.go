@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-
 	"github.com/qmgrd/qmgrd/internal/base/lazy"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 	"github.com/qmgrd/qmgrd/internal/flowdef/esql/domain"
@@ -86,15 +84,6 @@ func charsetOf(contentType string) (int64, error) {
 	return ccsid, nil
 }
 
-// hasUTF16Mark reports whether a body begins with the byte-order mark of UTF-16.
-func hasUTF16Mark(body []byte) bool {
-	if len(body) < 2 {
-		return false
-	}
-	_, err := unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM).NewDecoder().Bytes(body[:2])
-	return err == nil
-}
-
 // CheckCharset returns an error if a content type names a charset that is not supported.
 func CheckCharset(contentType string) error {
 	_, err := charsetOf(contentType)
@@ -105,7 +94,7 @@ func CheckCharset(contentType string) error {
 // else the one that it declares, else UTF-8.
 func CodingOf(contentType string, body []byte) esql.ParseOptions {
 	ccsid, _ := charsetOf(contentType)
-	if ccsid != 1202 && hasUTF16Mark(body) {
+	if ccsid != 1202 && domain.MarkedCodePage(body) != 0 {
 		ccsid = 1200 // the parsers take the byte order from the mark
 	}
 	o := esql.ParseOptions{CCSID: cmp.Or(ccsid, domain.DeclaredCodePage(body), 1208), Encoding: mqi.MQENC_NATIVE}
