@@ -20,9 +20,13 @@ const MaxCredentials = 32 << 10
 // minSecret is the length from which a word of a credential is hidden in an error response.
 const minSecret = 6
 
+// maxWord is the length up to which a run of letters in a credential may be an ordinary word.
+const maxWord = 20
+
 var (
 	quoted           = lazy.Regexp(`^["'‘“„].*["'’”“]$`)
 	lettersAndDigits = lazy.Regexp(`[A-Za-z0-9]+`)
+	wordLike         = lazy.Regexp(`^(?:(?:[A-Z]?[a-z]{3,})+|[A-Z]+)$`)
 )
 
 // CheckCredentials reports whether the file of CREDS could be used now.
@@ -89,8 +93,8 @@ func checkCredential(value string) (problem string) {
 }
 
 // hideCredentials removes the headers that repeat credentials. A refusal often quotes what it refuses, so there the secrets are also
-// overwritten, and so are their runs of letters and digits, which escapes leave alone. That is a precaution, and no guarantee.
-// A successful response is data, and stays as it is.
+// overwritten, and so are their runs of letters and digits, which escapes leave alone, unless those look like words. That is a precaution,
+// and no guarantee. A successful response is data, and stays as it is.
 func (r *Response) hideCredentials(credentials http.Header) {
 	for name, values := range credentials {
 		r.Header.Del(name)
@@ -101,7 +105,9 @@ func (r *Response) hideCredentials(credentials http.Header) {
 			secret := value[strings.LastIndexAny(value, " \t")+1:] // without a scheme such as Bearer
 			r.hide(secret)
 			for _, run := range lettersAndDigits().FindAllString(secret, -1) {
-				r.hide(run)
+				if len(run) > maxWord || !wordLike().MatchString(run) {
+					r.hide(run)
+				}
 			}
 		}
 	}
