@@ -104,7 +104,7 @@ func New(o Options) *Engine {
 	running, end := context.WithCancel(context.Background())
 	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
 		compiler: newCompiler(), roster: roster{},
-		requests: requestQueue{senders: map[*senders]bool{}, outcomes: map[requestID]*outcome{}},
+		requests: requestQueue{senders: map[*senders]bool{}, outcomes: map[requestID]*outcome{}, returned: map[requestID]bool{}},
 		flows:    map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
 }
 

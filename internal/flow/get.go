@@ -68,7 +68,8 @@ func (g *getter) handle(w *worker, a assembly) error {
 		return w.propagate(g.node, "NOMSG", a)
 	}
 	if !g.node.Yes("BROWSE") {
-		w.noteRemoved(request)
+		w.removedPersistent = w.removedPersistent || request.MD.Persistence == mqi.MQPER_PERSISTENT
+		defer w.noteRemoved(request, g.node.polls)()
 	}
 	if g.outsideSyncpoint(request) {
 		w.hadEffect = true

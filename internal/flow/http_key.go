@@ -24,7 +24,8 @@ type originKind uint8
 const (
 	noOrigin    originKind = iota // nothing repeats the invocation
 	fromInput                     // the message of an MQINPUT node
-	fromGet                       // the last message that an MQGET node has removed
+	fromPoll                      // the message of an MQGET node that polls
+	fromLookup                    // the last message that another MQGET node has removed
 	fromOutcome                   // of an aggregation
 	fromCaller                    // a web request with an Idempotency-Key
 )
@@ -32,11 +33,10 @@ const (
 // origin is what makes an invocation the same as an earlier one, as after a backout or an operator's retry.
 type origin struct {
 	kind    originKind
-	message *getRequest // with fromInput and fromGet
+	message *getRequest // with fromInput, fromPoll and fromLookup
 	tree    *esql.Node  // with fromInput
-	moved   bool        // an error path has put message, with its serial
 	text    string      // identifies the other kinds
-	old     bool        // the aggregation was stored by 0.11.0 or earlier
+	old     bool        // the aggregation, or the input before a poll, was stored by 0.11.0 or earlier
 }
 
 func originOfWebRequest(r *httpmsg.Request) origin {
@@ -70,18 +70,28 @@ func (w *worker) originOfOutcome(o *aggr.Outcome) origin {
 	return origin{kind: fromOutcome, text: fmt.Sprintf("aggregation %x", o.ID[:]), old: w.session.taken.old || w.side.taken.old}
 }
 
-// noteRemoved makes the message of an MQGET node the origin, unless the invocation has a better one.
-func (w *worker) noteRemoved(g *getRequest) {
-	if w.origin.kind == noOrigin || w.origin.kind == fromGet {
-		w.origin = origin{kind: fromGet, message: g}
+// noteRemoved makes the message of an MQGET node the origin if the node polls, so that the flow goes on with the next message of a queue.
+// A retry of the input could meet another message there. Any other node only looks something up for the origin, if there is one.
+// Call the result when the node's paths have ended.
+func (w *worker) noteRemoved(g *getRequest, polls bool) (end func()) {
+	outer := w.origin
+	switch {
+	case outer.kind == noOrigin, outer.kind == fromLookup:
+		w.origin = origin{kind: either(polls, fromPoll, fromLookup), message: g}
+	case polls:
+		w.origin = origin{kind: fromPoll, message: g, old: outer.isOld()}
+		if outer.kind != fromPoll {
+			return func() { w.origin = outer }
+		}
 	}
+	return func() {}
 }
 
-// serialToKeep returns the serial of the origin if a put is an error path's first of that message, unchanged. A retry from the error
-// queue then repeats its calls with their keys. The result is not valid for any other put.
+// serialToKeep returns the serial of the origin if an error path puts that message unchanged. A retry from the error queue then repeats
+// its calls with their keys. The result is not valid for any other put.
 func (w *worker) serialToKeep(a assembly, data []byte) mover.Serial {
 	o := &w.origin
-	if o.message == nil || o.moved || a.exceptions.First() == nil || a.root != o.tree && !bytes.Equal(data, o.message.Data) {
+	if o.message == nil || a.exceptions.First() == nil || a.root != o.tree && !bytes.Equal(data, o.message.Data) {
 		return mover.Serial{}
 	}
 	return o.message.serial
@@ -104,20 +114,24 @@ func (o *origin) identity() string {
 	return o.text
 }
 
-// setKey gives a request its Idempotency-Key, unless the flow has set one. The request of a leg gets none for an old origin, so that its
-// sender uses its MsgId.
+// setKey gives a request its Idempotency-Key, unless the flow has set one. Only steps have keys of 0.11.0 to keep, because that gave a leg
+// a new one each time its input was processed.
 func (c *caller) setKey(w *worker, r *httpcall.Request) {
-	switch {
-	case !w.origin.isOld():
-		r.SetKey(c.keyOf(w, r))
-	case !c.node.IsLeg():
+	if w.origin.isOld() && !c.node.IsLeg() {
 		r.SetKey(c.keyOfOldInput(w, r))
+	} else {
+		r.SetKey(c.keyOf(w, r))
 	}
 }
 
 // keyOf hashes the origin, the node, the method, the path, and the number of such calls that the invocation has made.
 func (c *caller) keyOf(w *worker, r *httpcall.Request) []byte {
-	kind := sha256.Sum256(fmt.Appendf(nil, "%s %x %s %s", w.origin.identity(), c.id[:], r.Method, r.Path()))
+	call := fmt.Appendf(nil, "%s %x %s %s", w.origin.identity(), c.id[:], r.Method, r.Path())
+	if m := w.origin.message; m != nil && m.serial.Number == 0 && c.node.IsLeg() {
+		// Only its number on the queue tells it from a message with an equal descriptor. That half of a token survives a restart.
+		call = append(call, m.Message.Token[8:]...)
+	}
+	kind := sha256.Sum256(call)
 	if w.callsSoFar == nil {
 		w.callsSoFar = map[uint64]int{}
 	}

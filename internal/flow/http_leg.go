@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,7 +29,7 @@ func (c *caller) enqueue(w *worker, a assembly) error {
 	}
 	record := httpcall.Record{Request: *request}
 	if control != nil && (folder != "" || c.beforeAggrReq) {
-		record.Deadline = control.Deadline
+		record.Deadline = cmp.Or(control.Deadline, httpcall.Never)
 	}
 	id, err := c.putRecord(w, &record)
 	if err != nil {
@@ -87,7 +88,7 @@ func (f *flow) leadsToAggrReq(leg *node) bool {
 func (c *caller) putRecord(w *worker, record *httpcall.Record) (mqi.ID, error) {
 	md := mqi.DefaultMD()
 	md.MsgType, md.Format, md.CorrelID, md.ReplyToQ = mqi.MQMT_REQUEST, httpcall.RecordFormat, c.id, c.node.Get("REPLYQ")
-	md.Persistence = either[int32](w.persistent, mqi.MQPER_PERSISTENT, mqi.MQPER_NOT_PERSISTENT)
+	md.Persistence = either[int32](w.persistent || w.removedPersistent, mqi.MQPER_PERSISTENT, mqi.MQPER_NOT_PERSISTENT)
 	if err := w.checkDestination(destination{queue: md.ReplyToQ}, &md, false); err != nil {
 		return mqi.ID{}, err
 	}

@@ -133,7 +133,6 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 		r.pass(21)
 		r.want("O.OUT", "A=502")
 		r.called(2)
-		r.deadRequests(mqi.MQRC_HOST_NOT_AVAILABLE, 1)
 		r.webFinished()
 	})
 	scenario(t, "retries end within TIMEOUT and before the deadline", func(r *rig) {
@@ -176,7 +175,6 @@ func TestHTTPRequestAsALeg(t *testing.T) {
 			r.equal("result", m.body, "B=200 A=504")
 		}
 		r.called(600)
-		r.deadRequests(mqi.MQRC_BACKOUT_THRESHOLD_REACHED, 300)
 		r.webFinished()
 	})
 	scenario(t, "a request past its deadline is not sent", func(r *rig) {
@@ -328,7 +326,6 @@ func TestRequestsOfAChangedNode(t *testing.T) {
 			r.pass(60)
 			r.want("O.OUT", "A=502", "A=502")
 			r.called(0)
-			r.deadRequests(mqi.MQRC_HOST_NOT_AVAILABLE, 2)
 			r.webFinished()
 		})
 		scenario(t, name+" by a deployment", func(r *rig) {

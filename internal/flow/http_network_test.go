@@ -374,7 +374,11 @@ func TestCallsAvoidConnectionsThatTheServerCloses(t *testing.T) {
 		}
 	})
 	s := startServer(t)
-	for attributes, allowed := range map[string]int{"METHOD(POST)": 1, "METHOD(PUT)": 0, "METHOD(DELETE)": 0, "REPEAT(YES)": 0} {
+	for i, attributes := range []string{"METHOD(POST)", "METHOD(PUT)", "METHOD(DELETE)", "REPEAT(YES)", "METHOD(PATCH)"} {
+		allowed := 0 // the last start remembers what the first has found
+		if i == 0 {
+			allowed = 1
+		}
 		s.run(callFlow("F", "URL('"+b.URL+"') "+attributes, false))
 		s.Put("F", slices.Repeat([]string{"x"}, 20)...)
 		failed := 0
@@ -385,6 +389,9 @@ func TestCallsAvoidConnectionsThatTheServerCloses(t *testing.T) {
 		}
 		if failed > allowed {
 			t.Errorf("%s: %d of 20 calls have failed", attributes, failed)
+		}
+		if shown, want := s.MQSC("DISPLAY FLSTATUS(F) CALLS"), fmt.Sprintf("CALLS(%d)", b.count("/")); !strings.Contains(shown, want) {
+			t.Errorf("%s: the service has seen %s, but the status is %s", attributes, want, shown)
 		}
 	}
 }

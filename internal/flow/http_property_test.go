@@ -48,9 +48,9 @@ type historyNode struct {
 	flow, queue, script string
 	maxCalls            int
 	repeats             bool
-	put                 []time.Time  // of each input, by its number
-	open                map[int]bool // the calls in progress
-	tries               int          // that have ended since the queue manager started
+	put                 []time.Time       // of each input, by its number
+	open                map[int]time.Time // the calls in progress, and when their try began
+	tries               int               // that have ended since the queue manager started
 	keys                map[int]string
 	effects             map[[2]int]bool // by call and backout count, since the last event that allows a repeat
 }
@@ -80,7 +80,7 @@ func newCallHistory(r *rig, seed uint64) *callHistory {
 		{"FO", "F.IN", "REPLYQ(F.REPLY) FOLDER(A)", "CTL AGGRCTL AGGRNAME(T) TIMEOUT(10); IN > CTL > PRE > CALL"},
 	} {
 		n := &historyNode{flow: f.name, queue: f.queue, maxCalls: 1 + h.steps.IntN(3), repeats: h.steps.IntN(3) == 0,
-			open: map[int]bool{}, keys: map[int]string{}, effects: map[[2]int]bool{}}
+			open: map[int]time.Time{}, keys: map[int]string{}, effects: map[[2]int]bool{}}
 		if n.repeats {
 			f.attributes += " REPEAT(YES)"
 		}
@@ -143,7 +143,7 @@ func (h *callHistory) beginTry(c webCall, number, backouts int) (n *historyNode,
 		}
 		n.effects[effect] = true
 	}
-	if n.open[number] = true; len(n.open) > n.maxCalls {
+	if n.open[number] = time.Now(); len(n.open) > n.maxCalls {
 		h.Errorf("%s has %d calls, and MAXCALLS is %d", n.flow, len(n.open), n.maxCalls)
 	}
 	if !slices.Equal(c.Header["client_id"], []string{"shop"}) || !slices.Equal(c.Header["content-TYPE"], []string{historyType}) ||
@@ -237,8 +237,8 @@ func (h *callHistory) checkRules() {
 	if h.node("FO", "CALL", "WAITING") == h.node("FO", "CALL", "CALLING") || time.Since(fo.put[len(fo.put)-1]) >= historyDeadline {
 		return
 	}
-	for number := range fo.open {
-		if time.Since(fo.put[number]) > historyDeadline {
+	for number, began := range fo.open {
+		if time.Since(began) > historyDeadline+10*time.Millisecond { // a put time has hundredths of a second
 			h.Fatalf("a request that is in time waits behind the overdue call %d", number)
 		}
 	}

@@ -39,11 +39,14 @@ type requestQueue struct {
 	watching bool
 	senders  map[*senders]bool      // those that still have a goroutine
 	outcomes map[requestID]*outcome // of the requests that senders have
+	returned map[requestID]bool     // the requests that were sent, and then went back to the queue
 }
 
 // mayHaveBeenSent reports whether an earlier sender may have made a try. A crash, a failover or a restore leaves no record of one.
 func (r *requestQueue) mayHaveBeenSent(request *getRequest) bool {
-	return request.MD.BackoutCount > 0 || qmgr.PutBefore(request.Message.Token, r.atStart)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.returned[idOf(request)] || request.MD.Feedback == mqi.MQRC_OUTCOME_PENDING || qmgr.PutBefore(request.Message.Token, r.atStart)
 }
 
 // holdsRequestsSafely reports whether only this queue manager's HTTPREQ nodes can fill a queue with that name, and only they will read it.
@@ -188,7 +191,7 @@ func (e *Engine) answerOrphansOf(node mqi.ID) {
 	}
 	if answered > 0 {
 		e.qm.Log().Warn().Str(obs.FieldAMQ, msgWarning).Msgf("%d HTTP requests were not sent, because their HTTPREQ node "+
-			"has been removed; their responses have the status 502, and persistent ones without a deadline are dead letters", answered)
+			"has been removed; their responses have the status 502, and persistent ones outside aggregations are dead letters", answered)
 	}
 	if err != nil && e.running.Err() == nil {
 		e.qm.Log().Warn().Err(err).Msg("cannot answer the HTTP requests of a removed node yet")

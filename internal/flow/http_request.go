@@ -119,7 +119,7 @@ func (c *caller) callOnce(ctx context.Context, w *worker, request *httpcall.Requ
 	ctx, _, cancel := c.client.Limit(ctx, request)
 	defer cancel()
 	began := c.flow.clock.Now()
-	result := c.client.Send(ctx, request, func(_ context.Context, n int) error { return w.memory.Reserve(int64(n)) })
+	result := c.client.Send(ctx, c.share, request, func(_ context.Context, n int) error { return w.memory.Reserve(int64(n)) })
 	if c.flow.abort.Err() == nil {
 		c.noteTry(result, began)
 	}

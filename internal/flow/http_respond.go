@@ -14,21 +14,22 @@ import (
 // What the end of a leg's call leaves on queues.
 
 // writesOfCall returns the response to a request, and before it the request's dead letter if the service has failed and no aggregation
-// with a deadline owns the request. A retry would book for an aggregation that has ended. sent reports whether a try may have been sent.
+// owns the request. A retry would book for an aggregation that has ended. sent reports whether a try may have been sent.
 func writesOfCall(request *getRequest, record *httpcall.Record, result httpcall.Result, sent bool, domain string) []write {
 	md := &request.MD
 	respond := func(unit *session) error { return unit.respond(md, record.Key(), result.Reply(), domain) }
 	if !result.Failed() || record.Deadline != 0 || md.Persistence != mqi.MQPER_PERSISTENT {
 		return []write{respond}
 	}
-	reason := either[mqi.RC](sent, mqi.MQRC_BACKOUT_THRESHOLD_REACHED, mqi.MQRC_HOST_NOT_AVAILABLE)
-	return []write{func(unit *session) error { return unit.deadLetterRequest(&request.Message, reason) }, respond}
+	return []write{func(unit *session) error { return unit.deadLetterRequest(&request.Message, sent) }, respond}
 }
 
 // deadLetterRequest gives a request to the operator. It leaves the reserved share of the last resort alone, because an outage can fail
 // many requests. After an error nothing has been put.
-func (s *session) deadLetterRequest(request *mover.Message, reason mqi.RC) error {
-	placed, err := s.conn.DeadLetterHTTPRequest(mover.Undelivered{MD: request.MD, Data: request.Data,
+func (s *session) deadLetterRequest(request *mover.Message, sent bool) error {
+	md, reason := request.MD, either[mqi.RC](sent, mqi.MQRC_OUTCOME_PENDING, mqi.MQRC_HOST_NOT_AVAILABLE)
+	md.Feedback = int32(reason) // a retry removes the dead-letter header, and its sender needs the reason
+	placed, err := s.conn.DeadLetterHTTPRequest(mover.Undelivered{MD: md, Data: request.Data,
 		To: mover.Destination{Queue: objdef.HTTPRequestQueue}, Reason: reason, Stake: mover.CannotWait})
 	if err = cmp.Or(err, placed.Dropped); err != nil {
 		return fmt.Errorf("its failed request cannot be dead-lettered: %w", err)

@@ -157,13 +157,62 @@ func TestTheKeyOfACall(t *testing.T) {
 			r.equal("keys", r.keysOf(c.calls), slices.Repeat([]int{1}, c.calls))
 		})
 	}
-	scenario(t, "of a leg stays when its input is retried, but not for a second copy of that", func(r *rig) {
+	for name, items := range map[string]string{"DLQ": "", "HELD": "E MQOUTPUT QNAME(HELD); IN.CATCH > E"} {
+		scenario(t, "stays for a message without context after a retry from "+name, func(r *rig) {
+			r.mqsc("ALTER QLOCAL(O.OUT) PUT(DISABLED); ALTER QLOCAL(F.IN) BOQNAME(' ') BOTHRESH(1)")
+			r.flow("F", webStep, items)
+			r.flow("UP", "IN MQINPUT QNAME(R.A); OUT MQOUTPUT QNAME(F.IN) CONTEXT(NONE); IN > OUT")
+			r.put("R.A", "{}")
+			r.pass(600)
+			r.mqsc("ALTER QLOCAL(O.OUT) PUT(ENABLED)")
+			r.retryDeadLetters(false)
+			r.moveAll("HELD", "F.IN")
+			r.equal("keys", r.keysOf(2), []int{1, 1})
+		})
+	}
+	scenario(t, "of a leg stays when either copy of its input is retried from an error path", func(r *rig) {
 		r.flow("F", loneLeg(""), "BOOM THROW; CALL > BOOM; E1 MQOUTPUT QNAME(R.A); E2 MQOUTPUT QNAME(R.B); IN.CATCH > E1 > E2")
 		r.put("F.IN", "x")
 		r.flow("F", loneLeg(""))
 		r.moveAll("R.A", "F.IN")
 		r.moveAll("R.B", "F.IN")
-		r.equal("keys", r.keysOf(3), []int{1, 1, 2})
+		r.equal("keys", r.keysOf(3), []int{1, 1, 1})
+	})
+	scenario(t, "of a leg stays for inputs of 0.11.0, and differs if they are equal", func(r *rig) {
+		for range 2 {
+			r.check(r.conn.Move(mover.Serial{Valid: true}, func() error { r.putTwin("F.IN", "x"); return nil }))
+		}
+		r.flow("F", strings.Replace(loneLeg("MAXCALLS(1)"), "QNAME(F.IN)", "QNAME(F.IN) BROWSE(YES)", 1))
+		r.restart() // they are processed again, as after a restore
+		r.pass(1)
+		r.equal("keys", r.keysOf(4), []int{1, 2, 1, 2})
+	})
+	const orders = "IN MQINPUT QNAME(F.IN); CALL HTTPREQ URL('https://a.example'); OUT MQOUTPUT QNAME(O.OUT); IN > G > CALL > OUT; " +
+		"G MQGET QNAME(R.A) WAITINT(0) TRANMODE(YES) "
+	for attributes, want := range map[string][]int{"": {1, 1, 1, 2}, "OUTLOC('Environment.found')": {1, 1, 2, 1}} {
+		scenario(t, "follows a polled message, but not one that is looked up: "+attributes, func(r *rig) {
+			r.mqsc("ALTER QLOCAL(O.OUT) PUT(DISABLED); ALTER QLOCAL(F.IN) BOTHRESH(2)")
+			r.put("R.A", "A")
+			r.put("R.A", "B")
+			r.flow("F", orders+attributes)
+			r.put("F.IN", "first")
+			r.pass(600)
+			r.mqsc("ALTER QLOCAL(O.OUT) PUT(ENABLED)")
+			r.put("F.IN", "second")
+			r.moveAll("BO", "F.IN")
+			r.equal("keys", r.keysOf(4), want)
+		})
+	}
+	scenario(t, "follows the input again on an error path that has left the polled message", func(r *rig) {
+		r.mqsc("ALTER QLOCAL(O.OUT) PUT(DISABLED)")
+		r.flow("F", orders, "NOTE HTTPREQ URL('https://b.example') OUTLOC('Environment.r'); E MQOUTPUT QNAME(HELD); IN.CATCH > E > NOTE")
+		r.put("R.A", "A")
+		r.put("R.A", "B")
+		r.put("F.IN", "x")
+		r.pass(600)
+		r.moveAll("HELD", "F.IN")
+		r.pass(600)
+		r.equal("keys", r.keysOf(4), []int{1, 2, 3, 2})
 	})
 	scenario(t, "follows the path in a loop whose items change", func(r *rig) {
 		r.module("COMPUTE", "Loop", `DECLARE i INTEGER 1 + InputRoot.MQMD.BackoutCount; WHILE i <= 3 DO
@@ -232,7 +281,7 @@ func TestWhoOwnsAFailedRequest(t *testing.T) {
 	})
 	scenario(t, "one that was sent needs to be selected", func(r *rig) {
 		r.flow("F", loneLeg(""))
-		for _, status := range []int{302, 401, 403, 500, 503} {
+		for _, status := range []int{302, 401, 403, 408, 500, 503} {
 			r.web.always(status, "")
 			r.put("F.IN", "order")
 			r.web.answers(nil)
@@ -249,8 +298,59 @@ func TestWhoOwnsAFailedRequest(t *testing.T) {
 			r.web.refuses()
 			stop()
 			r.pass(20)
-			r.deadRequests(mqi.MQRC_BACKOUT_THRESHOLD_REACHED, 1)
+			r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)
 		}
+	})
+	scenario(t, "nor does one that drops a response which waits for its queue", func(r *rig) {
+		r.flow("F", loneLeg(""))
+		r.mqsc("ALTER QLOCAL(HELD) PUT(DISABLED)")
+		r.put("F.IN", "order")
+		r.web.refuses()
+		r.mqsc("STOP FLOW(F) MODE(FORCE); ALTER QLOCAL(HELD) PUT(ENABLED); START FLOW(F)")
+		r.pass(20)
+		r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)
+	})
+	scenario(t, "nor does a retry that is not sent", func(r *rig) {
+		r.flow("F", loneLeg(""))
+		r.web.always(500, "")
+		r.put("F.IN", "sent")
+		r.web.refuses()
+		r.put("F.IN", "never sent")
+		r.pass(20)
+		r.equal("retried with a selection", r.retryDeadLetters(true), 2)
+		r.pass(20)
+		r.web.answers(nil)
+		r.equal("retried without one", r.retryDeadLetters(false), 1)
+		r.contains(r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)[0].body, "sent")
+	})
+	scenario(t, "409 is an answer to the first try, and a failure of a repeated one", func(r *rig) {
+		r.flow("F", loneLeg("REPEAT(YES)"))
+		r.web.always(409, "")
+		r.put("F.IN", "conflict")
+		r.equal("dead letters", r.depth("DLQ"), 0)
+		r.web.always(503, "")
+		r.put("F.IN", "order")
+		r.web.always(409, "")
+		r.pass(20)
+		r.equal("retried", r.retryDeadLetters(true), 1)
+		r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)
+	})
+	scenario(t, "one whose node is gone is a dead letter", func(r *rig) {
+		r.web.refuses()
+		r.flow("F", loneLeg(""))
+		r.put("F.IN", "order")
+		r.mqsc("STOP FLOW(F); DELETE FLOW(F)")
+		r.pass(90)
+		r.deadRequests(mqi.MQRC_HOST_NOT_AVAILABLE, 1)
+	})
+	scenario(t, "one for a persistent message of MQGET is persistent", func(r *rig) {
+		r.web.always(500, "")
+		r.put("R.A", "order")
+		r.put("R.A", "note", nonpersistent)
+		r.flow("F", "T TIMER INTERVAL(100); G MQGET QNAME(R.A) WAITINT(0); CALL HTTPREQ URL('https://a.example') REPLYQ(HELD); T > G > CALL")
+		r.pass(250)
+		r.called(2)
+		r.contains(r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)[0].body, "order")
 	})
 	scenario(t, "nor does a start, which cannot know what the last run has sent", func(r *rig) {
 		r.web.hangs()
@@ -263,15 +363,17 @@ func TestWhoOwnsAFailedRequest(t *testing.T) {
 		r.pass(90)
 		r.equal("retried without a selection", r.retryDeadLetters(false), 1)
 	})
-	scenario(t, "no dead letter for an answer, a nonpersistent request or a deadline", func(r *rig) {
+	scenario(t, "no dead letter for an answer, a nonpersistent request or an aggregation", func(r *rig) {
 		r.flow("F", strings.Replace(loneLeg(""), "F.IN", "R.A", 1))
 		r.web.always(404, "")
 		r.put("R.A", "x")
 		r.web.always(500, "")
 		r.put("R.A", "x", nonpersistent)
-		r.webPair(10)
-		r.start()
-		r.want("O.OUT", "A=500")
+		for _, timeout := range []int{10, 0} {
+			r.webPair(timeout)
+			r.start()
+			r.want("O.OUT", "A=500")
+		}
 		r.equal("responses and dead letters", []int{r.depth("HELD"), r.depth("DLQ")}, []int{2, 0})
 	})
 	scenario(t, "a leg that its aggregation does not wait for has no deadline", func(r *rig) {
@@ -279,7 +381,7 @@ func TestWhoOwnsAFailedRequest(t *testing.T) {
 		r.webPair(10, "AUDIT HTTPREQ URL('https://audit.example') REPLYQ(HELD); B HTTPREQ URL('https://b.example') REPLYQ(F.REPLY)",
 			"BR AGGRREQ FOLDER(B); CTL > AUDIT > B > BR")
 		r.start()
-		r.contains(r.deadRequests(mqi.MQRC_BACKOUT_THRESHOLD_REACHED, 1)[0].body, "audit.example")
+		r.contains(r.deadRequests(mqi.MQRC_OUTCOME_PENDING, 1)[0].body, "audit.example")
 	})
 	scenario(t, "it waits with its response while no queue takes the dead letter", func(r *rig) {
 		r.web.always(500, "")
@@ -405,6 +507,36 @@ func TestTheCapacityOfANode(t *testing.T) {
 		r.contains(late[0].body, "Status-Code: 504")
 		r.discarded(discard.FlowRequestLate, 1)
 	})
+	scenario(t, "an overloaded node cancels no call that its service answers within the aggregation's timeout", func(r *rig) {
+		r.web.takes(2)
+		r.webPair(5, webNode("A", "MAXCALLS(1)"))
+		for range 20 {
+			r.start()
+			r.pass(0.7)
+		}
+		r.pass(10)
+		r.equal("failed calls, and some requests were shed", []any{r.node("FO", "A", "CALLERRS"), len(r.web.calls) < 15}, []any{0, true})
+	})
+	for name, fault := range map[string]func(*rig){
+		"its next try":    func(r *rig) { r.web.refuses() },
+		"Retry-After":     func(r *rig) { r.web.always(429, "", "Retry-After", "15") },
+		"its reply queue": func(r *rig) { r.mqsc("ALTER QLOCAL(HELD) PUT(DISABLED)") },
+	} {
+		scenario(t, "a call holds up no other node while it waits for "+name, func(r *rig) {
+			r.flow("F", strings.Replace(loneLeg("MAXCALLS(256)"), "F.IN", "R.A", 1),
+				"CALL2 HTTPREQ URL('https://a.example') REPLYQ(HELD); IN > CALL2")
+			fault(r)
+			for range 256 {
+				r.send("R.A", "x")
+			}
+			r.webPair(5)
+			r.pass(0.1)
+			r.web.takes(0.1)
+			r.startMany(8)
+			r.pass(0.15)
+			r.equal("results", r.depth("O.OUT"), 8)
+		})
+	}
 	scenario(t, "the calls of all nodes leave no node without a turn", func(r *rig) {
 		r.web.hangs()
 		r.flow("F", strings.Replace(loneLeg("MAXCALLS(256)"), "F.IN", "R.A", 1),

@@ -49,7 +49,11 @@ type senders struct {
 type outcome struct {
 	decided chan struct{}
 	writes  []write // set before decided is closed; nil if a stop has left the request unanswered
-	holders int     // guarded by requestQueue.mu
+	sent    bool    // likewise; the service may have got the request
+
+	// Guarded by requestQueue.mu.
+	holders   int
+	committed bool
 }
 
 // write adds one message or discard to the unit of work of a request. After an error it has added nothing.
@@ -60,6 +64,8 @@ type requestID struct {
 	msgID  mqi.ID
 	serial mover.Serial
 }
+
+func idOf(request *getRequest) requestID { return requestID{request.MD.MsgID, request.serial} }
 
 // startSenders runs a leg until its flow stops and its calls have ended.
 func (c *caller) startSenders() {
@@ -168,7 +174,7 @@ func (s *senders) dispatch() {
 		}
 		deadline := httpcall.DeadlineOf(g.Data)
 		if found && (s.isLate(deadline) || turn.Start(running, func() bool { return !s.isLate(deadline) }) == nil) {
-			ctx := turn.GiveWayAfter(s.abort, deadline)
+			ctx := turn.GiveWayAfter(s.abort, s.overdueAt(&g.MD, deadline))
 			s.calls.Go(func() {
 				defer end()
 				s.serve(ctx, unit, turn, g)
@@ -186,6 +192,20 @@ func (s *senders) dispatch() {
 // isLate reports whether the deadline of a request has passed. A zero deadline never does.
 func (s *senders) isLate(deadline time.Time) bool {
 	return !deadline.IsZero() && !s.flow.clock.Now().Before(deadline)
+}
+
+// overdueAt returns when a call that begins now has run for the whole timeout of its aggregation. If it gave way at the deadline, an
+// overloaded node would begin each call at the last moment, and cancel it for the next.
+func (s *senders) overdueAt(request *mqi.MD, deadline time.Time) time.Time {
+	if deadline.IsZero() || s.isLate(deadline) {
+		return deadline
+	}
+	stamp := fmt.Sprintf("%-16s", request.PutDate+request.PutTime)
+	put, err := time.Parse("20060102150405.00", stamp[:14]+"."+stamp[14:])
+	if err != nil {
+		return deadline
+	}
+	return deadline.Add(max(0, s.flow.clock.Now().Sub(put)))
 }
 
 // takeTurn waits for a turn. If an overdue call holds one, it browses the node's requests for one that is still in time.
@@ -217,18 +237,15 @@ func (s *senders) takeTurn(ctx context.Context) (*httpcall.Turn, error) {
 func (s *senders) serve(ctx context.Context, unit *session, turn *httpcall.Turn, request *getRequest) {
 	s.health.calling.Add(1)
 	defer s.health.calling.Add(-1)
-	all, id := &s.flow.engine.requests, requestID{request.MD.MsgID, request.serial}
+	all, id := &s.flow.engine.requests, idOf(request)
 	result, first := all.holdOutcome(id)
-	defer all.releaseOutcome(id)
+	committed := false
+	defer func() { all.releaseOutcome(id, committed) }()
 	if first {
-		var sent bool
-		result.writes, sent = s.decide(ctx, turn, request)
+		result.writes, result.sent = s.decide(ctx, turn, request)
 		close(result.decided)
-		if sent && result.writes == nil {
-			unit.backout(true) // the backout count tells the next sender that the request may have taken effect
-			return
-		}
 	}
+	turn.Rest() // the response may have to wait for its queue
 	select {
 	case <-result.decided:
 	case <-s.abort.Done():
@@ -237,6 +254,7 @@ func (s *senders) serve(ctx context.Context, unit *session, turn *httpcall.Turn,
 	for result.writes != nil {
 		err := s.deliver(unit, result)
 		if err == nil {
+			committed = true
 			return
 		}
 		s.noteFailure(fmt.Errorf("cannot commit a response: %w", err))
@@ -258,11 +276,21 @@ func (r *requestQueue) holdOutcome(id requestID) (o *outcome, first bool) {
 	return o, o.holders == 1
 }
 
-func (r *requestQueue) releaseOutcome(id requestID) {
+// releaseOutcome forgets an outcome with its last holder. If none has committed it, it remembers whether the request was sent.
+func (r *requestQueue) releaseOutcome(id requestID, committed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.outcomes[id].holders--; r.outcomes[id].holders == 0 {
-		delete(r.outcomes, id)
+	o := r.outcomes[id]
+	o.holders--
+	o.committed = o.committed || committed
+	if o.holders > 0 {
+		return
+	}
+	delete(r.outcomes, id)
+	if o.committed {
+		delete(r.returned, id)
+	} else if o.sent {
+		r.returned[id] = true
 	}
 }
 
@@ -279,7 +307,7 @@ func (s *senders) decide(ctx context.Context, turn *httpcall.Turn, request *getR
 		}}, false
 	}
 	deadline := httpcall.DeadlineOf(request.Data)
-	if !s.awaitEndOfPause(deadline) {
+	if !s.awaitEndOfPause(turn, deadline) || !s.resume(ctx, turn, deadline) {
 		return nil, false
 	}
 	if s.isLate(deadline) {
@@ -289,41 +317,59 @@ func (s *senders) decide(ctx context.Context, turn *httpcall.Turn, request *getR
 		}}, false
 	}
 	record.SetKey(md.MsgID[:]) // for a request of 0.11.0
-	result, sent, stopped := s.callWithRetries(s.flow.engine.withRequestID(ctx, md.MsgID), turn, &record.Request, deadline)
+	ctx, sent = s.flow.engine.withRequestID(ctx, md.MsgID), s.flow.engine.requests.mayHaveBeenSent(request)
+	result, sent, stopped := s.callWithRetries(ctx, turn, &record.Request, deadline, sent)
 	if stopped {
 		return nil, sent
 	}
-	mayHaveActed := sent || s.flow.engine.requests.mayHaveBeenSent(request)
-	return writesOfCall(request, record, result, mayHaveActed, s.node.Get("DOMAIN")), sent
+	return writesOfCall(request, record, result, sent, s.node.Get("DOMAIN")), sent
 }
 
 // awaitEndOfPause waits while the service has asked for a pause, but not beyond a time unless that is zero. It reports false if the flow
 // stops meanwhile.
-func (s *senders) awaitEndOfPause(limit time.Time) bool {
+func (s *senders) awaitEndOfPause(turn *httpcall.Turn, limit time.Time) bool {
 	for pause := s.share.PauseLeft(); pause > 0 && !s.isLate(limit); pause = s.share.PauseLeft() {
 		if !limit.IsZero() {
 			pause = min(pause, limit.Sub(s.flow.clock.Now()))
 		}
-		if !clock.Sleep(s.flow.running, s.flow.clock, pause) {
+		if !s.rest(turn, pause) {
 			return false
 		}
 	}
 	return true
 }
 
-// callWithRetries returns the result of the last try, and whether any try was sent. stopped reports that the flow has stopped between two
-// tries, or was forced to stop.
-func (s *senders) callWithRetries(ctx context.Context, turn *httpcall.Turn, request *httpcall.Request, deadline time.Time) (
-	last httpcall.Result, sent, stopped bool) {
+// rest sleeps, and lets the calls of other nodes run meanwhile. It reports false if the flow stops.
+func (s *senders) rest(turn *httpcall.Turn, pause time.Duration) bool {
+	turn.Rest()
+	return clock.Sleep(s.flow.running, s.flow.clock, pause)
+}
+
+// resume waits until a turn that has rested may make a try, unless ctx ends or it is too late for one. It reports false if the flow stops.
+func (s *senders) resume(ctx context.Context, turn *httpcall.Turn, end time.Time) bool {
+	if turn.Started() || s.isLate(end) {
+		return true
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.flow.running, cancel)()
+	return turn.Start(ctx, func() bool { return !s.isLate(end) }) == nil || s.flow.running.Err() == nil
+}
+
+// callWithRetries returns the result of the last try, and whether any try was sent, here or before. stopped reports that the flow has
+// stopped between two tries, or was forced to stop.
+func (s *senders) callWithRetries(ctx context.Context, turn *httpcall.Turn, request *httpcall.Request, deadline time.Time,
+	sentBefore bool) (last httpcall.Result, sent, stopped bool) {
 	ctx, end, cancel := s.client.Limit(ctx, request)
 	defer cancel()
 	if !deadline.IsZero() && deadline.Before(end) {
 		end = deadline
 	}
-	lastBegin := end.Add(-minRetryPause)
+	lastBegin, sent := end.Add(-minRetryPause), sentBefore
 	for tries, restore := 1, turn.Mark(); ; tries++ {
 		began := s.flow.clock.Now()
-		result := s.client.Send(ctx, request, turn.Reserve)
+		result := s.client.Send(ctx, s.share, request, turn.Reserve)
+		result.Repeated = result.Repeated || sent
 		sent = sent || result.Fate != httpcall.Unsent
 		if result.Fate != httpcall.Answered && s.abort.Err() != nil {
 			return result, sent, true
@@ -348,10 +394,16 @@ func (s *senders) callWithRetries(ctx context.Context, turn *httpcall.Turn, requ
 			last.Response.Body = nil
 		}
 		restore()
-		if !clock.Sleep(s.flow.running, s.flow.clock, pause) || !s.awaitEndOfPause(lastBegin) {
+		if !s.rest(turn, pause) || !s.awaitEndOfPause(turn, lastBegin) {
 			return last, sent, true
 		}
 		if s.share.PauseLeft() > 0 && s.isLate(lastBegin) { // the response to another request has made the pause too long for this one
+			return last, sent, false
+		}
+		if !s.resume(ctx, turn, end) {
+			return last, sent, true
+		}
+		if ctx.Err() != nil || s.isLate(end) {
 			return last, sent, false
 		}
 	}

@@ -96,6 +96,10 @@ func (h *callHealth) read() ([len(statusClasses)]tries, callError) {
 // noteTry records the result of one try.
 func (c *caller) noteTry(result httpcall.Result, began time.Time) {
 	now, err := c.flow.clock.Now(), result.Err
+	if !result.ResentAt.IsZero() {
+		c.health.count(httpcall.Result{Fate: httpcall.Unknown}, result.ResentAt.Sub(began))
+		began = result.ResentAt
+	}
 	c.health.count(result, now.Sub(began))
 	if result.Succeeded() {
 		c.health.recover()

@@ -62,11 +62,11 @@ func (o *output) handle(w *worker, a assembly) error {
 			}
 		}
 		serial := w.serialToKeep(a, m.Data)
-		call := func() error { return w.session.move(serial, d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }
+		options := o.putOptions(w, &md, d, serial.Valid && md.PutDate == w.origin.message.MD.PutDate)
+		call := func() error { return w.session.move(serial, d.queue, d.manager, &md, options, m.Data) }
 		if err := w.put(mover.Destination{Queue: d.queue, QMgr: d.manager}, o.mode != "QUEUE", len(m.Data), call); err != nil {
 			return w.catchable(2667, err)
 		}
-		w.origin.moved = w.origin.moved || serial.Valid
 		w.unrepeatable = w.unrepeatable || w.transactional && !inSyncpoint
 		w.sent(inSyncpoint)
 		if written != nil {
@@ -189,7 +189,8 @@ func (o *output) adjust(md *mqi.MD, d destination) {
 	}
 }
 
-func (o *output) putOptions(w *worker, md *mqi.MD, d destination) int32 {
+// putOptions returns the options of a put. A message that is moved keeps even a blank put date, on which the keys of its calls depend.
+func (o *output) putOptions(w *worker, md *mqi.MD, d destination, isMoved bool) int32 {
 	var options int32 = mqi.MQPMO_NO_SYNCPOINT
 	if w.inSyncpoint(d.transaction) {
 		options = mqi.MQPMO_SYNCPOINT
@@ -205,7 +206,7 @@ func (o *output) putOptions(w *worker, md *mqi.MD, d destination) int32 {
 		return options | mqi.MQPMO_NO_CONTEXT
 	case context == "DEFAULT":
 		return options | mqi.MQPMO_DEFAULT_CONTEXT
-	case context == "PASSALL" && md.PutDate != "":
+	case context == "PASSALL" && (md.PutDate != "" || isMoved):
 		return options | mqi.MQPMO_SET_ALL_CONTEXT
 	}
 	return options | mqi.MQPMO_SET_IDENTITY_CONTEXT

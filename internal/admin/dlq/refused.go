@@ -16,7 +16,7 @@ import (
 var (
 	errRefused = errors.New("the sender was not authorized for the destination (2035 MQRC_NOT_AUTHORIZED); " +
 		"to deliver such a message, select it by that reason or by its message identifier")
-	errMayRepeat = errors.New("the HTTP request may have taken effect (2362 MQRC_BACKOUT_THRESHOLD_REACHED); " +
+	errMayRepeat = errors.New("the HTTP request may have taken effect (2124 MQRC_OUTCOME_PENDING); " +
 		"to send it again, select it by that reason or by its message identifier")
 )
 
@@ -24,7 +24,7 @@ func (d *deadMessage) wasRefused() bool { return d.dlh.Reason == mqi.MQRC_NOT_AU
 
 // mayHaveTakenEffect reports whether the letter is an HTTP request that has been sent.
 func (d *deadMessage) mayHaveTakenEffect() bool {
-	return d.dlh.Reason == mqi.MQRC_BACKOUT_THRESHOLD_REACHED && d.dlh.Format == objdef.HTTPRequestFormat
+	return d.dlh.Reason == mqi.MQRC_OUTCOME_PENDING && d.dlh.Format == objdef.HTTPRequestFormat
 }
 
 // selects reports whether the rule names the letter's reason.

@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -55,8 +54,6 @@ type Client struct {
 	env            Environment
 	clock          clock.Clock
 	reusing, fresh http.RoundTripper // the second opens a connection for each request
-
-	noReuseUntil atomic.Int64 // in Unix nanoseconds; only for requests that must not be repeated
 }
 
 // NewClient returns a client with its own connections. It opens none yet.
@@ -111,8 +108,8 @@ func (c *Client) checkPlace(r *Request) (*url.URL, error) {
 	return u, nil
 }
 
-// Send makes one try, and follows no redirect.
-func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) Result {
+// Send makes one try, or two if a reused connection breaks. It follows no redirect. share is that of the node.
+func (c *Client) Send(ctx context.Context, share *Share, r *Request, reserve Reserve) Result {
 	u, err := c.checkPlace(r)
 	if err != nil {
 		return Result{Err: err, refused: true}
@@ -123,7 +120,7 @@ func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) Result {
 		result.Err = err
 		return result
 	}
-	answer, sent, err := c.roundTrip(ctx, func() *http.Request { return newHTTPRequest(u, r, credentials) }, result.repeatable)
+	answer, sent, err := c.roundTrip(ctx, share, func() *http.Request { return newHTTPRequest(u, r, credentials) }, &result)
 	var response *Response
 	if err == nil {
 		response, err = c.readResponse(ctx, answer, r.Method, reserve)
@@ -141,10 +138,11 @@ func (c *Client) Send(ctx context.Context, r *Request, reserve Reserve) Result {
 }
 
 // roundTrip sends a request, and waits for the headers of its response. A server may close an idle connection just when it is reused.
-// A repeatable request is then sent on a new one. Any other fails, and its successors get new connections for a while.
-func (c *Client) roundTrip(ctx context.Context, request func() *http.Request, repeatable bool) (_ *http.Response, sent bool, _ error) {
-	transport := c.reusing
-	if !repeatable && c.clock.Now().UnixNano() < c.noReuseUntil.Load() {
+// A repeatable request is then sent on a new one, which result notes. Any other fails, and its successors get new connections for a while.
+func (c *Client) roundTrip(ctx context.Context, share *Share, request func() *http.Request, result *Result) (
+	_ *http.Response, sent bool, _ error) {
+	transport, repeatable := c.reusing, result.repeatable
+	if !repeatable && c.clock.Now().UnixNano() < share.noReuseUntil.Load() {
 		transport = c.fresh
 	}
 	p := new(progress)
@@ -152,10 +150,11 @@ func (c *Client) roundTrip(ctx context.Context, request func() *http.Request, re
 	sent = err == nil || p.sent()
 	metClose := err != nil && sent && p.reused && !p.heard.Load() && ctx.Err() == nil
 	if metClose && repeatable {
+		result.Repeated, result.ResentAt = true, c.clock.Now()
 		p = new(progress)
 		answer, err = c.fresh.RoundTrip(request().WithContext(p.watch(ctx)))
 	} else if metClose {
-		c.noReuseUntil.Store(c.clock.Now().Add(noReuseTime).UnixNano())
+		share.noReuseUntil.Store(c.clock.Now().Add(noReuseTime).UnixNano())
 	}
 	switch {
 	case err == nil:

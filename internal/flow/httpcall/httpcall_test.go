@@ -127,6 +127,15 @@ func TestOneNodeCannotTakeAllCallsOrAllMemory(t *testing.T) {
 	})
 }
 
+func TestMaskingLeavesOrdinaryWords(t *testing.T) {
+	r := &Response{Status: 402, Body: []byte(`payment_declined for ShopAccount ACCOUNT: 4f9a1c77aa, qZrkTxLw, abcdefghijklmnopqrstuvwxyz`)}
+	r.hideCredentials(http.Header{"X-Client-Id": {"payment-ShopAccount-ACCOUNT-7"},
+		"Authorization": {"Bearer 4f9a1c77aa/qZrkTxLw+abcdefghijklmnopqrstuvwxyz"}})
+	if want := "payment_declined for ShopAccount ACCOUNT: **********, ********, " + strings.Repeat("*", 26); string(r.Body) != want {
+		t.Errorf("got %s, want %s", r.Body, want)
+	}
+}
+
 func TestAConfinedQueueManagerCallsNothingElse(t *testing.T) {
 	rehearsal := errors.New("a rehearsal")
 	for want, env := range map[string]Environment{"QMGRD_LOOPBACK_ONLY": {LoopbackOnly: true}, "a rehearsal": {Forbidden: rehearsal}} {
@@ -136,7 +145,7 @@ func TestAConfinedQueueManagerCallsNothingElse(t *testing.T) {
 			t.Error("it has dialled")
 			return nil, io.EOF
 		}
-		result := c.Send(t.Context(), &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
+		result := c.Send(t.Context(), nil, &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
 		if result.Fate != Unsent || !strings.Contains(result.Err.Error(), want) || result.MayRetry() {
 			t.Errorf("got %+v, want %s", result, want)
 		}

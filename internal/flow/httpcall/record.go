@@ -25,10 +25,13 @@ const (
 
 var errDamaged = errors.New("the record of an HTTP request is damaged")
 
+// Never is the Deadline of a request whose aggregation has no timeout.
+const Never = 1 << 53
+
 // Record is a request that waits on its queue.
 type Record struct {
 	Request
-	Deadline int64 // of its aggregation, in Unix milliseconds; 0 is none
+	Deadline int64 // of its aggregation, in Unix milliseconds; 0 if it belongs to none
 }
 
 // NodeID is the CorrelId of a node's requests. Its first half stands for the flow, and its second for the node.
@@ -95,7 +98,7 @@ func DeadlineOf(data []byte) time.Time {
 	if len(data) == 0 || data[0] != recordVersion {
 		return time.Time{}
 	}
-	if millis := (&reader{rest: data[1:]}).number(1 << 62); millis != 0 {
+	if millis := (&reader{rest: data[1:]}).number(1 << 62); millis != 0 && millis != Never {
 		return time.UnixMilli(int64(millis))
 	}
 	return time.Time{}

@@ -9,7 +9,7 @@ import (
 // Fields returns the names and values that describe a waiting request to an operator, without its body.
 func (r *Record) Fields() [][2]string {
 	fields := [][2]string{{"Request", r.Method + " " + r.URL}}
-	if r.Deadline != 0 {
+	if r.Deadline != 0 && r.Deadline != Never {
 		fields = append(fields, [2]string{"Deadline", time.UnixMilli(r.Deadline).UTC().Format(time.RFC3339)})
 	}
 	for _, line := range r.headerLines() {

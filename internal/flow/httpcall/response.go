@@ -44,9 +44,9 @@ func Unanswered(cause error) *Response {
 // Succeeded reports whether the status is 2xx.
 func (r *Response) Succeeded() bool { return r.Status/100 == 2 }
 
-// IsFailure reports whether the status points to a fault of the server or the definition, and not of one request.
+// IsFailure reports whether the status points to a fault of the server, the network or the definition, and not of one request.
 func (r *Response) IsFailure() bool {
-	return r.Status >= 500 || r.Status/100 == 3 || r.Status == http.StatusTooManyRequests ||
+	return r.Status >= 500 || r.Status/100 == 3 || r.Status == http.StatusTooManyRequests || r.Status == http.StatusRequestTimeout ||
 		r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 }
 

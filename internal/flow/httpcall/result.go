@@ -28,6 +28,8 @@ type Result struct {
 	Response *Response // nil unless it was answered
 	Err      error     // why it was not
 	Address  string    // the host and port of the service; blank if the request was refused
+	Repeated bool      // the service may have got the request before
+	ResentAt time.Time // when Send began a second try, because a reused connection broke; zero if it did not
 
 	refused    bool // this node or queue manager will never send the request
 	repeatable bool // the request may take effect twice
@@ -36,8 +38,11 @@ type Result struct {
 // Succeeded reports whether the service has answered with 2xx.
 func (r Result) Succeeded() bool { return r.Fate == Answered && r.Response.Succeeded() }
 
-// Failed reports whether the service has given no answer, or one that is a failure.
-func (r Result) Failed() bool { return r.Fate != Answered || r.Response.IsFailure() }
+// Failed reports whether the service has given no answer, or one that is a failure. A 409 to a repeated request can mean that the service
+// is still working on the earlier try, whose result is then unknown.
+func (r Result) Failed() bool {
+	return r.Fate != Answered || r.Response.IsFailure() || r.Repeated && r.Response.Status == http.StatusConflict
+}
 
 // MayRetry reports whether another try can succeed, and cannot make the request take effect twice against the user's will.
 // A proxy also answers 503 when it has given up waiting, so only Retry-After shows that the service has refused the request.

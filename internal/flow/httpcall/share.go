@@ -23,6 +23,8 @@ type Share struct {
 	overflow    chan struct{} // held by the call that waits for, or has, a part of the overflow of all nodes
 	largestCall atomic.Int64
 
+	noReuseUntil atomic.Int64 // in Unix nanoseconds; only for requests that must not be repeated
+
 	mu          invariants.Mutex
 	maxCalls    int
 	turns       map[*Turn]bool
@@ -210,6 +212,18 @@ func (t *Turn) Start(ctx context.Context, needed Needed) error {
 	return nil
 }
 
+// Started reports whether the turn may make a try without another Start.
+func (t *Turn) Started() bool { return t.started != nil }
+
+// Rest undoes Start while the turn makes no try, so that other nodes can call. A turn with overflow memory cannot rest, because the
+// calls for which it would then wait may be waiting for that memory.
+func (t *Turn) Rest() {
+	if t.started != nil && t.overflow == 0 {
+		<-t.started
+		t.started = nil
+	}
+}
+
 // GiveWayAfter returns the context for the turn's call. After the deadline, unless that is zero, the context ends with ErrOverdue when
 // another request needs the turn. Call it before the next Take.
 func (t *Turn) GiveWayAfter(ctx context.Context, deadline time.Time) context.Context {
@@ -227,9 +241,7 @@ func (t *Turn) GiveWayAfter(ctx context.Context, deadline time.Time) context.Con
 // End frees everything that the turn holds.
 func (t *Turn) End() {
 	t.Free()
-	if t.started != nil {
-		<-t.started
-	}
+	t.Rest()
 	if t.cancel != nil {
 		t.cancel(nil)
 	}

@@ -28,7 +28,7 @@ func (f Filter) ReadsData() bool { return f.Text != "" || f.Reason != 0 || f.Des
 // SelectsRefused reports whether the filter lets a retry deliver dead letters that were refused for lack of authority,
 // or HTTP requests that may have taken effect.
 func (f Filter) SelectsRefused() bool {
-	return f.MsgID != "" || f.Reason == mqi.MQRC_NOT_AUTHORIZED || f.Reason == mqi.MQRC_BACKOUT_THRESHOLD_REACHED
+	return f.MsgID != "" || f.Reason == mqi.MQRC_NOT_AUTHORIZED || f.Reason == mqi.MQRC_OUTCOME_PENDING
 }
 
 // Totals is the progress of an action on messages. In the last one, each selected message is done, failed, held, gone or untried.
