@@ -97,6 +97,9 @@ func checkCredential(value string) (problem string) {
 // and no guarantee. A successful response is data, and stays as it is.
 func (r *Response) hideCredentials(credentials http.Header) {
 	for name, values := range credentials {
+		if strings.EqualFold(name, "Accept") || strings.EqualFold(name, "Content-Type") { // a media type is no secret
+			continue
+		}
 		r.Header.Del(name)
 		if r.Succeeded() {
 			continue

@@ -128,10 +128,10 @@ func TestOneNodeCannotTakeAllCallsOrAllMemory(t *testing.T) {
 }
 
 func TestMaskingLeavesOrdinaryWords(t *testing.T) {
-	r := &Response{Status: 402, Body: []byte(`payment_declined for ShopAccount ACCOUNT: 4f9a1c77aa, qZrkTxLw, abcdefghijklmnopqrstuvwxyz`)}
-	r.hideCredentials(http.Header{"X-Client-Id": {"payment-ShopAccount-ACCOUNT-7"},
+	r := &Response{Status: 402, Body: []byte(`text/xml payment for ShopAccount ACCOUNT: 4f9a1c77aa, qZrkTxLw, abcdefghijklmnopqrstuvwxyz`)}
+	r.hideCredentials(http.Header{"X-Client-Id": {"payment-ShopAccount-ACCOUNT-7"}, "Accept": {"text/xml"},
 		"Authorization": {"Bearer 4f9a1c77aa/qZrkTxLw+abcdefghijklmnopqrstuvwxyz"}})
-	if want := "payment_declined for ShopAccount ACCOUNT: **********, ********, " + strings.Repeat("*", 26); string(r.Body) != want {
+	if want := "text/xml payment for ShopAccount ACCOUNT: **********, ********, " + strings.Repeat("*", 26); string(r.Body) != want {
 		t.Errorf("got %s, want %s", r.Body, want)
 	}
 }
