@@ -141,10 +141,10 @@ func TestAConfinedQueueManagerCallsNothingElse(t *testing.T) {
 	for want, env := range map[string]Environment{"QMGRD_LOOPBACK_ONLY": {LoopbackOnly: true}, "a rehearsal": {Forbidden: rehearsal}} {
 		rules, _ := place.NewRules("http://supplier.invalid/", nil)
 		c := NewClient(Node{Places: rules}, env, clock.Real())
-		c.reusing.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+		c.reusing.(*pool).current = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 			t.Error("it has dialled")
 			return nil, io.EOF
-		}
+		}}
 		result := c.Send(t.Context(), nil, &Request{Method: "GET", URL: "http://supplier.invalid/"}, nil)
 		if result.Fate != Unsent || !strings.Contains(result.Err.Error(), want) || result.MayRetry() {
 			t.Errorf("got %+v, want %s", result, want)
