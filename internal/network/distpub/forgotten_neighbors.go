@@ -77,6 +77,7 @@ func (e *Engine) reportForgotten(m *proxysub.Message) {
 	if l := e.links[peer]; l != nil {
 		missed = l.late
 	}
+	missed = missed && !e.clusters.viaHosts[peer] // the topic hosts have served such a member without a link
 	// A restored member that has not begun a recovery knows no clustered topic, and late_topics.go reports more exactly.
 	missed = missed || e.bypass.beforeRecovery && !(restored && peer.Cluster != "")
 	if missed {

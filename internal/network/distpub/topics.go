@@ -16,10 +16,12 @@ import (
 
 // clusters is what was last read from the cluster directory.
 type clusters struct {
-	current  bool // during a topicWatch: the topics are those of a full repository, not of the backup
-	topics   []directory.Topic
-	table    *topicroute.Table
-	members  map[pubsub.Peer]clusterMember // those that are peers
+	current bool // during a topicWatch: the topics are those of a full repository, not of the backup
+	topics  []directory.Topic
+	table   *topicroute.Table
+	members map[pubsub.Peer]clusterMember // those that are peers
+	// viaHosts has the members with which no exchange was needed at some time in this run, because neither was a topic host.
+	viaHosts map[pubsub.Peer]bool
 	coverage routing.Coverage
 	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
@@ -78,10 +80,14 @@ func (e *Engine) readClusters() {
 			}
 		}
 	}
-	c.members = map[pubsub.Peer]clusterMember{}
+	viaHosts := c.viaHosts
+	c.members, c.viaHosts = map[pubsub.Peer]clusterMember{}, map[pubsub.Peer]bool{}
 	for _, cluster := range c.table.Clusters() {
 		for _, member := range e.directory.Members(cluster) {
-			if peer := (pubsub.Peer{QMgr: member.Name, Cluster: cluster}); c.table.Exchanges(peer) {
+			peer := pubsub.Peer{QMgr: member.Name, Cluster: cluster}
+			exchanges := c.table.Exchanges(peer)
+			c.viaHosts[peer] = viaHosts[peer] || !exchanges
+			if exchanges {
 				generation := fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
 				c.members[peer] = clusterMember{qmid: member.QMID, generation: generation, off: member.PubSub == directory.PubSubOff}
 			}

@@ -181,3 +181,24 @@ func TestMoveToAKnownMemberCausesNoDeadLetterOrWarning(t *testing.T) {
 		t.Errorf("the oracle reports only %v", failures)
 	}
 }
+
+// B's backup is from before it had anything to exchange with C. Topic host A has carried their publications since the restore.
+func TestRestoredMemberThatBecomesAHostReportsNoForgottenNeighbor(t *testing.T) {
+	s := network(nodeShape{member: true, topicHost: true}, nodeShape{member: true}, nodeShape{member: true}).throughTopicHosts()
+	simulate(t, s, func(w *world) {
+		b := w.nodes[1]
+		change := func(command string) {
+			part := b.operator().part(toggleHost, b)
+			b.insist(command)
+			part.end()
+			w.settle()
+		}
+		b.undergo(restore, 0) // takes the backup
+		w.settle()
+		change(s.defineTopic())
+		change("DELETE TOPIC(T)")
+		b.undergo(restore, 0)
+		w.settle()
+		change(s.defineTopic())
+	}).mustPass(t, nil)
+}
