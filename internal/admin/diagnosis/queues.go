@@ -72,7 +72,7 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	add(q.Depth < q.Max && isNearlyFull(q), false, nearlyFull, depthAndWhy)
 	add(q.Def.Get("GET") == "DISABLED", true, getDisabled, depthAndWhy)
 	add(intraGroup && 2*q.Depth >= q.Max && 2*waitingForAbsent(m) >= max(q.Max, 1), false, halfFull, func() string {
-		return depthAndWhy() + "; resends of retained publications between all members wait until it is less than half full"
+		return depthAndWhy() + "; global clears and resends of retained publications between all members wait until it is less than half full"
 	})
 	inTransit := intraGroup || q.Name == qmgr.PublicationQueue
 	add(inTransit && backlog(q) > 0 && q.OldestAge >= int64(heldAge.Seconds()), false, heldUp, depthAndWhy)

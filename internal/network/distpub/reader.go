@@ -302,6 +302,14 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 		return r.postpone(ctx, w)
 	}
 	r.counters.backouts.Add(1)
+	// A message that only waits for a dead-letter queue needs no count. That saves a sync, which matters once many of them wait.
+	if verdictOn(failure) == mover.GiveUp && r.deferred.failing >= failuresAtOnce {
+		w.exhausted = true
+		if err := r.in.conn.Backout(ctx); err != nil {
+			return err
+		}
+		return r.postpone(ctx, w)
+	}
 	if md.BackoutCount == 0 {
 		r.log.errorf(r.failureID, r.queue, "message %X is backed out to %s and will be retried: %v", md.MsgID[:], r.queue, failure)
 	}

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/freshness"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -338,6 +340,35 @@ func TestSubscriberWaitsWhileAReplayRemovesOldCopies(t *testing.T) {
 		r := w.finish(reading)
 		w.equal("the subscriber", r.texts)
 		w.waited("the subscriber", r.took, 2*freshness.MaxWait, freshness.MaxWaitForRemovals)
+		r.conn.Break()
+	})
+}
+
+func TestSubscriberWaitsForTheRemovalThatFollowsManyValues(t *testing.T) {
+	testtier.Long(t)
+	inTree(t, "of the last topic", func(w *simulation, a, b, _ *site) {
+		const values = 2000
+		a.retainMany(values, nonpersistently)
+		b.readOnce()
+		all, err := pubsub.ParseFilter("N/#", pubsub.SchemeTopic)
+		must(w, err)
+		last := slices.Collect(b.m.Topics().AllRetained(all))[values-1].Topic
+		a.retainForASecond(last, "x")
+		w.pass(time.Minute)
+		reading := b.startReading("N/#", 0)
+		for b.retained(last) != "" {
+			w.pass(20 * time.Millisecond)
+			w.transmit("B", "A", everything)
+			w.transmit("A", "B", 50)
+			for _, m := range w.transit {
+				w.deliver(m)
+			}
+			w.transit = nil
+		}
+		r := w.finish(reading)
+		if len(r.texts) != values-1 {
+			w.Errorf("the subscriber got %d values, and should get only the %d current ones", len(r.texts), values-1)
+		}
 		r.conn.Break()
 	})
 }

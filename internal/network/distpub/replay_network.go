@@ -2,10 +2,9 @@ package distpub
 
 import (
 	"fmt"
+	"hash/fnv"
 	"slices"
-	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
@@ -32,17 +31,16 @@ func (n replayNetwork) Carries(peer pubsub.Peer, topic string) bool {
 }
 
 func (n replayNetwork) Scope() string {
-	var lines []string
+	tree, digest := n.e.m.Topics(), fnv.New64a()
+	fmt.Fprintf(digest, "%q %q %q", tree.TopicsWith(pubsub.PUBSCOPE, "QMGR"), tree.TopicsWith(pubsub.PUBSCOPE, "ALL"),
+		tree.TopicsWith(pubsub.WILDCARD, "BLOCK"))
+	var routes []string
 	for _, t := range n.e.view.Load().Topics.All() {
-		lines = append(lines, fmt.Sprintln(t.TopicString, t.Cluster, t.TopicHost, t.Hosts, t.Attrs["PUBSCOPE"], t.Attrs["WILDCARD"]))
+		routes = append(routes, fmt.Sprint(t.TopicString, " ", t.Cluster, " ", t.TopicHost, t.Hosts))
 	}
-	for _, d := range n.e.m.Definitions("*", qmgr.ClassTopic) {
-		if scope, wildcard := d.Get("PUBSCOPE"), d.Get("WILDCARD"); scope != "ASPARENT" || wildcard == "BLOCK" {
-			lines = append(lines, fmt.Sprintln(d.Get("TOPICSTR"), scope, wildcard))
-		}
-	}
-	slices.Sort(lines)
-	return fmt.Sprintf("%x", proxysub.Digest(strings.Join(lines, "")))
+	slices.Sort(routes)
+	fmt.Fprintf(digest, "%q", routes)
+	return fmt.Sprintf("%x", digest.Sum64())
 }
 
 func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {

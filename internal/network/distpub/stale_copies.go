@@ -18,10 +18,9 @@ import (
 // subscription. Nothing here takes the turn, which can be held for long.
 
 const (
-	// maxChecked limits the retained publications that are read for one wait.
-	maxChecked = 1000
-	// removalGap is the time without a removal after which a replay counts as having no more.
-	removalGap = freshness.MaxWait / 2
+	// maxStale limits the copies that one wait follows, which are about as many as a replay can confirm within freshness.MaxWait.
+	// maxOthers limits the retained publications that it reads and need not follow.
+	maxStale, maxOthers = 10_000, 1000
 	// linkCheckInterval is how long the state of a link is relied on, and the longest pause of a wait.
 	linkCheckInterval = 50 * time.Millisecond
 )
@@ -40,7 +39,7 @@ type replayWait struct {
 	stale []staleCopy
 
 	filters     []*pubsub.Filter // of the new subscriptions that can get a replay
-	unchecked   bool             // they match more than maxChecked publications
+	unchecked   bool             // they match more publications than are read
 	lastRemoval time.Time        // of a copy that they match
 
 	down        map[pubsub.Peer]bool
@@ -86,7 +85,7 @@ func (e *Engine) newReplayWait(subscriber pubsub.Peer, patterns []pubsub.Pattern
 		w.filters = append(w.filters, filter)
 		for at := range e.m.Topics().AllRetained(filter) {
 			checked++
-			if checked > maxChecked {
+			if len(w.stale) == maxStale || checked-len(w.stale) > maxOthers {
 				w.unchecked = true
 				break
 			}
@@ -163,14 +162,14 @@ func (w *replayWait) over() bool {
 func (w *replayWait) removesOldCopies() bool {
 	now := w.e.m.Clock().Now()
 	waited := now.Sub(w.began).Abs()
-	if !w.unchecked && waited < removalGap || waited >= freshness.MaxWaitForRemovals {
+	if !w.unchecked && waited < freshness.MaxWait/2 || waited >= freshness.MaxWaitForRemovals {
 		return false
 	}
 	last := w.e.freshness.LastRemoval()
 	if slices.ContainsFunc(w.filters, func(f *pubsub.Filter) bool { return f.Match(last.Topic) }) {
 		w.lastRemoval = last.At
 	}
-	return now.Sub(w.lastRemoval).Abs() < removalGap
+	return now.Sub(w.lastRemoval).Abs() < freshness.MaxWait
 }
 
 // awaits reports whether no source has confirmed a copy, and one still can.

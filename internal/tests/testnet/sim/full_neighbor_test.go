@@ -24,6 +24,9 @@ func TestRetriesForAFullNeighborDelayNoOtherTopic(t *testing.T) {
 			t.Errorf("only %s publications wait on the hub", waiting)
 		}
 		for i := 1; i <= 10; i++ {
+			if i == 5 { // the first attempts of new topics must not delay it either
+				leak{node: b.index, topics: 200, branch: "bulk/more", persistent: true, scope: "LOCAL"}.run(w)
+			}
 			leak{node: b.index, topics: 1, branch: fmt.Sprint("live/", i), persistent: true, scope: "LOCAL"}.run(w)
 			time.Sleep(time.Second)
 			if depth := a.display("QLOCAL(%s) CURDEPTH", counted)[0]["CURDEPTH"]; depth != fmt.Sprint(i) {
