@@ -22,7 +22,8 @@ func TestRetryAfterAsServersWriteIt(t *testing.T) {
 }
 
 func TestResponseNamesACharsetThatIsNotSupported(t *testing.T) {
-	for charset, want := range map[string]string{"utf-8": "", "tis-620": `the charset "tis-620" is not supported, so the body is read as UTF-8`} {
+	const unsupported = `the charset "tis-620" is not supported, so the body is read as UTF-8`
+	for charset, want := range map[string]string{"utf-8": "", "tis-620": unsupported} {
 		answer := &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"application/json; charset=" + charset}},
 			Body: io.NopCloser(strings.NewReader(""))}
 		response, err := new(Client).readResponse(t.Context(), answer, http.MethodHead, nil)

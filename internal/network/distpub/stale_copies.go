@@ -158,7 +158,7 @@ func (w *replayWait) over() bool {
 	return true
 }
 
-// removesOldCopies reports whether a replay that is too large to be awaited by topic is still removing copies that the subscriber would get.
+// removesOldCopies reports whether a replay that is too large to be awaited by topic is still removing matching copies.
 func (w *replayWait) removesOldCopies() bool {
 	now := w.e.m.Clock().Now()
 	waited := now.Sub(w.began).Abs()

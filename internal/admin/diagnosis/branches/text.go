@@ -131,7 +131,8 @@ func (v *View) Text(columns int) string {
 	notes = append(notes, v.selectedTopics()...)
 	notes = append(notes, v.Summary)
 	if v.Remembered > 0 {
-		notes = append(notes, "Remembers "+counted(v.Remembered, "removed publication")+", so that old copies cannot return. They need no action.")
+		notes = append(notes, "Remembers "+counted(v.Remembered, "removed publication")+
+			", so that old copies cannot return. They need no action.")
 	}
 	if !v.Exact {
 		notes = append(notes, "The figures are approximate, because the tree changed while it was counted.")

@@ -72,7 +72,8 @@ func (p *plan) addLeaks(seed uint64) {
 // run publishes and removes the topics, unless a fault prevents it.
 func (l leak) run(w *world) {
 	n := w.nodes[l.node]
-	w.tell("%s: an application retains %d publications below %s (persistent: %t, expiring: %t)", n, l.topics, l.branch, l.persistent, l.scope == "")
+	w.tell("%s: an application retains %d publications below %s (persistent: %t, expiring: %t)",
+		n, l.topics, l.branch, l.persistent, l.scope == "")
 	n.process.Load().connect(func(c *qmgr.Conn) {
 		for i := range l.topics {
 			md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
