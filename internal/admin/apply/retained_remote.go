@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/owed"
 )
 
 // The queue manager cannot see how full a remote queue is, and a full one holds up all messages of its channel. So a switch may owe
@@ -24,6 +25,31 @@ func (p *planner) transmissionQueueOf(sub *objdef.Def) *objdef.Def {
 		name, _ = p.manager.Subscriptions().TransmissionQueue(sub)
 	}
 	return p.scratch.Definition(qmgr.Key{Class: objdef.ClassQueue, Name: name})
+}
+
+// checkOwedStayLocal refuses a plan that would send the rest of an earlier switch's retained publications to a remote queue, because
+// nobody has counted them for that. checkRemoteRetained counts those of a subscription that the plan defines again.
+func (p *planner) checkOwedStayLocal() {
+	if p.rerouted == nil || len(p.failures) > 0 {
+		return
+	}
+	for _, o := range p.manager.List("*", objdef.ClassSub) {
+		sub, before := o.Subscription(), o.Def()
+		if sub == nil || before == nil || sub.Owner.(owed.Owner).Debt().Load() == nil {
+			continue
+		}
+		after := p.scratch.Definition(qmgr.Key{Class: objdef.ClassSub, Name: o.Name})
+		isCreated := func(s *step) bool { return s.createdSub != nil && s.createdSub.Name == o.Name }
+		if after == nil || slices.ContainsFunc(p.steps, isCreated) {
+			continue
+		}
+		former, _ := p.manager.Subscriptions().TransmissionQueue(before)
+		if queue := p.transmissionQueueOf(after); queue != nil && former == "" {
+			p.failures = append(p.failures, diff.Note{Command: "SUB(" + qmgr.ShownSub(o.Name) + ")", Messages: []string{fmt.Sprintf(
+				"it still awaits retained publications, which would go to transmission queue %s and can hold up its channel; "+
+					"read its present queue first, or delete the subscription", queue.Name)}})
+		}
+	}
 }
 
 // checkRemoteRetained returns a failure for the first subscription whose retained publications do not fit on its transmission queue.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/apply"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 const mayFail = "the command fails if its destination cannot take"
@@ -58,4 +59,25 @@ func TestRetainedValuesForRemoteQueuesMustFitTheTransmissionQueue(t *testing.T) 
 			t.Errorf("with %s, the transmission queue has %d messages", destination, n.Depth("FAR"))
 		}
 	}
+}
+
+func TestValuesThatAreStillOwedDoNotFollowToARemoteQueue(t *testing.T) {
+	n := start(t)
+	retainOn(t, n, "t/1", "t/2", "t/3", "t/4")
+	script := func(target, topic, destination string) string {
+		return "DEFINE QLOCAL(FAR) USAGE(XMITQ); DEFINE QREMOTE(REMOTE) RNAME(R) RQMNAME(FAR); DEFINE QLOCAL(SMALL) MAXDEPTH(2)\n" +
+			fmt.Sprintf("DEFINE QALIAS(ALIAS) TARGET(%s); DEFINE SUB(S) TOPICSTR('%s') DEST(%s)", target, topic, destination)
+	}
+	mustApply(t, n, script("SMALL", "none", "ALIAS"), false)
+	mustApply(t, n, script("SMALL", "t/#", "ALIAS"), false)
+	const owed = "it still awaits retained publications, which would go to transmission queue FAR"
+	mustBeRefused(t, n, script("SMALL", "t/#", "REMOTE"), false, owed)
+	mustBeRefused(t, n, script("REMOTE", "t/#", "ALIAS"), false, owed)
+
+	n.MQSC("ALTER QLOCAL(SMALL) MAXDEPTH(100)")
+	n.WaitDepth("SMALL", 4)
+	testnet.Eventually(t, "the end of the delivery", func() bool {
+		return !n.Apply(script("REMOTE", "t/#", "ALIAS"), apply.DryRun, false).Failed()
+	})
+	mustApply(t, n, script("REMOTE", "t/#", "ALIAS"), false)
 }
