@@ -79,6 +79,10 @@ type retainedRig struct {
 
 // run reports whether values were still owed after the last apply.
 func (r *retainedRig) run() (owes bool) {
+	// The previous seed's subscriptions may still count as behind. A switch would pass that on, and this seed's values would come twice.
+	if report := r.n.Apply(r.base, apply.Run, true); report.Failed() {
+		r.t.Fatal(report.Text())
+	}
 	r.n.MQSC("CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)")
 	r.applyNext(999999)
 	c := r.n.Connect()
