@@ -146,7 +146,8 @@ func (h *callHistory) beginTry(c webCall, number, backouts int) (n *historyNode,
 	if n.open[number] = time.Now(); len(n.open) > n.maxCalls {
 		h.Errorf("%s has %d calls, and MAXCALLS is %d", n.flow, len(n.open), n.maxCalls)
 	}
-	if !slices.Equal(c.Header["client_id"], []string{"shop"}) || !slices.Equal(c.Header["content-TYPE"], []string{historyType}) ||
+	spelled := map[string][]string(c.Header) // the names must arrive as they were written
+	if !slices.Equal(spelled["client_id"], []string{"shop"}) || !slices.Equal(spelled["content-TYPE"], []string{historyType}) ||
 		c.Header["Content-Type"] != nil {
 		h.Errorf("%s has the headers %v", call, c.Header)
 	}
