@@ -140,6 +140,23 @@ func TestRecordThatCannotGoHoldsBackNoOthers(t *testing.T) {
 	})
 }
 
+func TestPositionAdvancesAfterItsLastRecordHasBecomeAValue(t *testing.T) {
+	inTree(t, "and older values are removed", func(w *simulation, a, b, _ *site) {
+		a.retainMany(leaked, persistently)
+		a.retainForASecond("N/live/price", "41")
+		w.pass(time.Minute)
+		b.subscriptionCosts("N/#")
+		a.retain("N/live/price", "42", persistently)
+		a.clearTopic("N/+", "LOCAL")
+		if n := b.subscriptionCosts("N/#"); n < leaked {
+			w.Fatalf("the first subscription after the clear sends only %d publications", n)
+		}
+		if n := b.subscriptionCosts("N/#"); n > 2 {
+			w.Errorf("a second subscription sends %d publications", n)
+		}
+	})
+}
+
 func TestCurrentValueWaitsBehindNoRemoval(t *testing.T) {
 	inTree(t, "for a new wildcard", func(w *simulation, a, b, _ *site) {
 		a.leakAndExpire()
