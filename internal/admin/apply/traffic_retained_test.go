@@ -79,10 +79,7 @@ type retainedRig struct {
 
 // run reports whether values were still owed after the last apply.
 func (r *retainedRig) run() (owes bool) {
-	// The previous seed's subscriptions may still count as behind. A switch would pass that on, and this seed's values would come twice.
-	if report := r.n.Apply(r.base, apply.Run, true); report.Failed() {
-		r.t.Fatal(report.Text())
-	}
+	r.removeSubscriptions()
 	r.n.MQSC("CLEAR TOPICSTR('t/#') CLRTYPE(RETAINED)")
 	r.applyNext(999999)
 	c := r.n.Connect()
@@ -119,6 +116,22 @@ func (r *retainedRig) run() (owes bool) {
 	testnet.Eventually(r.t, "the current values", func() bool { r.collect(); return r.hasCurrentValues() })
 	r.check()
 	return owes
+}
+
+// removeSubscriptions deletes those of the previous seed, and what they have delivered since its check. They may still count as behind.
+// A switch would pass that on, and this seed's values would come twice.
+func (r *retainedRig) removeSubscriptions() {
+	script := r.base
+	for i := range retainedQueues {
+		script += fmt.Sprintf("DEFINE QLOCAL(Q%d) MAXDEPTH(999999) DEFPSIST(YES)\n", i)
+	}
+	report := r.n.Apply(script, apply.Run, true)
+	if report.Failed() {
+		r.t.Fatal(report.Text())
+	}
+	for i := range retainedQueues {
+		r.n.Drain(named("Q", i, false))
+	}
 }
 
 // applyNext applies new random subscriptions, and returns the report.
